@@ -46,7 +46,7 @@ func (r *run) findData(ctx context.Context) error {
 	} else if err != nil {
 		r.warnf("cannot determine whether a service requests backups of its data: %v", err)
 	}
-	isDefault := err == nil && r.takesDefaultPolicy(swarm.Policy)
+	isDefault := err == nil && r.takesDefaultPolicy(ctx, swarm.Policy)
 	if isDefault {
 		r.Answers.Volumes = workload.AllData
 	}
@@ -81,9 +81,13 @@ func (r *run) findData(ctx context.Context) error {
 }
 
 // takesDefaultPolicy reports whether this is the first setup of a swarm, and nobody says or is asked which data to back up.
-func (r *run) takesDefaultPolicy(p workload.Policy) bool {
+func (r *run) takesDefaultPolicy(ctx context.Context, p workload.Policy) bool {
 	isNewSwarm := r.isFirst() && r.Kit == nil && !r.recovered() && p.Volumes == "" && p.Err == nil
-	return isNewSwarm && r.Answers.Volumes == "" && r.Offer == nil
+	if !isNewSwarm || r.Answers.Volumes != "" || r.Offer != nil {
+		return false
+	}
+	first, _ := readClaim(ctx, r.engine) // claimFirst reports an error, before the policy is set
+	return first.NodeID == "" || first.NodeID == r.node.NodeID
 }
 
 // chooseVolumes shows what the policy for all data covers, if that is chosen, in effect, or on offer.

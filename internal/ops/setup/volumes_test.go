@@ -87,6 +87,20 @@ func TestDefaultPolicy(t *testing.T) {
 	}
 }
 
+func TestFurtherManagerKeepsThePolicy(t *testing.T) {
+	all := newFakeSwarm(t, 2)
+	all[0].mustSetUp(all[0].withLabels())
+	all[0].policy.Volumes = "" // as the last release has left it
+	all[0].agentRuns = false
+	o := all[1].withStore()
+	o.NoAgent = true
+	o.Answers.Recipients = all[0].host().Config.Recipients
+	all[1].mustSetUp(o)
+	if all[1].policy.Volumes != "" {
+		t.Errorf("the policy has become %q", all[1].policy.Volumes)
+	}
+}
+
 // withLabels is withStore for a swarm that backs up only the services with labels.
 func (m *fakeManager) withLabels() Options {
 	o := m.withStore()
