@@ -203,7 +203,7 @@ func keyHints() []hintEntry {
 		{keyring.ErrJustRotated, exitRefused, "the rotation is complete. Use --again to rotate once more"},
 		{swarmdir.ErrInside, exitRefused, "choose another path with --out"},
 		{errOnTerminal, exitRefused, "pipe the output to the program that needs the key, or use --reveal"},
-		{keys.ErrKeyLost, exitKey, "with your recovery kit as FILE, run `swarmdr key unlock --kit FILE`"},
+		{keys.ErrKeyLost, exitKey, "with your recovery kit as FILE, run `swarmdr key unlock --kit FILE`. If you have the key itself, pass --unlock-key-file instead"},
 		{host.ErrNoKeyForDir, exitKey, "pass the key with --unlock-key-file. " + keyLost},
 		{unlock.ErrLocked, exitKey, "pass the unlock key with --unlock-key-file or --unlock-key-command, or the recovery kit with --kit if the command has that flag. " + keyLost},
 		{unlock.ErrWrongKey, exitKey, "the key may have been rotated. Try the key from before or after the rotation. " + keyLost},

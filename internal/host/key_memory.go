@@ -31,7 +31,7 @@ func (h *Host) fetchUnlockKey(ctx context.Context) (unlock.Key, error) {
 	defer cancel()
 	key, err := engine.Daemon{Client: client}.UnlockKey(ctx)
 	if err != nil || key.IsZero() {
-		return unlock.Key{}, nil //nolint:nilerr // dockerd is down, locked or without a leader, and the caller may need no key
+		return unlock.Key{}, nil // dockerd is down, locked or without a leader, and the caller may need no key
 	}
 	return key, h.KeepInMemory(key)
 }
@@ -66,7 +66,7 @@ func (h *Host) KeyFromKit(ctx context.Context, o KitOptions, dir string) (unlock
 		return unlock.Key{}, KeyError{ErrNoIdentity}
 	}
 	_ = k.read(ctx, []config.Store{{URL: "file://" + filepath.Join(h.Config.StateDir, "kit")}}) // the stores have the same records
-	if key := k.keyOfDir(dir); !key.IsZero() {
+	if key := k.keyOfDir(dir, h.Config.StateDir); !key.IsZero() {
 		return key, nil
 	}
 
@@ -74,7 +74,7 @@ func (h *Host) KeyFromKit(ctx context.Context, o KitOptions, dir string) (unlock
 	if err != nil {
 		return unlock.Key{}, err
 	}
-	if key := with.kit.keyOfDir(dir); !key.IsZero() {
+	if key := with.kit.keyOfDir(dir, h.Config.StateDir); !key.IsZero() {
 		return key, nil
 	}
 	return unlock.Key{}, KeyError{ErrNoKeyForDir}

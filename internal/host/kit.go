@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -138,7 +139,7 @@ func (h *Host) applyOwnProxies(stores []config.Store) {
 // source of that key, which a guard can read too.
 func (h *Host) WithKeyOfDir(ctx context.Context, dir string) (*Host, unlock.Key) {
 	plain := h.kit.plain
-	stored := h.kit.keyOfDir(dir)
+	stored := h.kit.keyOfDir(dir, h.Config.StateDir)
 	own, err := plain.UnlockKey(ctx)
 	if err != nil || (!stored.IsZero() && own.Fingerprint() != stored.Fingerprint()) {
 		return h.WithUnlockKey(stored), stored
@@ -335,17 +336,32 @@ func (k *Kit) UnlockKey(fingerprint string) (key unlock.Key, err error) {
 	return key, fmt.Errorf("unlock key %s: %w", fingerprint, cmp.Or(err, ErrKeyNotStored))
 }
 
-// keyOfDir returns the stored key that unlocks a swarm directory, or the zero key.
-func (k *Kit) keyOfDir(dir string) unlock.Key {
+// keyOfDir returns the key that unlocks a swarm directory, or the zero key. That proves a key, so it may come from any record,
+// and from the escrows in the state directory.
+func (k *Kit) keyOfDir(dir, stateDir string) unlock.Key {
 	file, info, err := swarmdir.ReadNodeKey(os.DirFS(dir))
-	if err != nil || !info.Locked {
+	if err != nil || !info.Locked || k.Identities == nil {
 		return unlock.Key{}
 	}
-	for _, r := range k.Ledger.Find(kit.UnlockKey) {
-		if key, err := k.UnlockKey(r.Subject); err == nil {
-			if _, err := unlock.OpenNodeKey(file, key); err == nil {
-				return key
-			}
+	opens := func(key unlock.Key, err error) bool {
+		if err == nil {
+			_, err = unlock.OpenNodeKey(file, key)
+		}
+		return err == nil
+	}
+	for _, r := range k.Ledger.Records {
+		if r.Kind != kit.UnlockKey {
+			continue
+		}
+		if key, err := r.OpenUnlockKey(k.Identities); opens(key, err) {
+			return key
+		}
+	}
+	escrows, _ := fs.Glob(os.DirFS(stateDir), "unlock-key-*.age")
+	for _, name := range escrows {
+		encrypted, _ := textfile.Read(filepath.Join(stateDir, name)) // an unreadable one has no key
+		if key, err := k.Identities.OpenEscrow(encrypted); opens(key, err) {
+			return key
 		}
 	}
 	return unlock.Key{}
@@ -357,7 +373,7 @@ func (h *Host) KeyOfDir(dir string, given unlock.Key) unlock.Key {
 	if !given.IsZero() || h.kit == nil {
 		return given
 	}
-	return h.kit.keyOfDir(dir)
+	return h.kit.keyOfDir(dir, h.Config.StateDir)
 }
 
 // UpdateKit calls update for each store of a host with a kit, with the records in that store. If

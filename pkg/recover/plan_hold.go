@@ -79,7 +79,7 @@ func (p *Plan) warnLocked() {
 	unverified := slices.ContainsFunc(p.Fences, func(f Fence) bool { return f.By == "" || f.By == FencedConfirmed })
 	hasMoved := p.Evidence.addressChanged || slices.ContainsFunc(p.Evidence.Managers, p.Evidence.HasMoved)
 	if p.Evidence.Engine.State == StateLocked && unverified && p.Evidence.Origin == nil && !hasMoved {
-		p.Warnings = append(p.Warnings, "dockerd on this host is locked, and the unreachable managers may only be locked too. Run `swarmdr key unlock` on each of them first.")
+		p.Warnings = append(p.Warnings, "dockerd on this host is locked, and the unreachable managers may only be locked too. Run `swarmdr key unlock` on each of them first, with --kit after a reboot.")
 	}
 }
 

@@ -82,15 +82,15 @@ func (r *Report) unlockCommand(hostname string) remedy.Command {
 	return remedy.Cmd("swarmdr key unlock").On(hostname)
 }
 
-// awaitsKit reports whether a manager is locked, and has no key but the one that is stored for the recovery kit.
+// awaitsKit reports whether a manager is locked, and has no key but the one that is encrypted for the recovery kit.
 func (r *Report) awaitsKit(hostname string) bool {
 	l := r.agentOf(hostname)
-	return l != nil && l.State == "locked" && l.Key == quorum.KeyNone && l.Kit != nil && l.Kit.StoresKey
+	return l != nil && l.State == "locked" && l.Key == quorum.KeyNone && l.Kit != nil && l.Kit.Anchor != ""
 }
 
 // rebooted names the unreachable managers that look as if a reboot had locked them. They cannot prove that without their key.
 func (r *Report) rebooted() (hosts []string) {
-	if !r.Local.Autolock || r.Local.Kit == nil || !r.Local.Kit.StoresKey {
+	if !r.Local.Autolock || r.Local.Kit == nil || r.Local.Kit.Anchor == "" {
 		return nil
 	}
 	for _, m := range r.Quorum.Managers {

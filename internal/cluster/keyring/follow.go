@@ -1,6 +1,7 @@
 package keyring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,9 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/swarmdir"
 	"github.com/swarmdr/swarmdr/internal/host"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/pkg/unlock"
 )
 
@@ -52,7 +55,7 @@ func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err e
 	}
 	old, readErr := Read(path)
 	if readErr == nil && opens(file, old) {
-		return false, nil
+		return false, outlastReboot(h, old)
 	}
 	client, err := h.Engine()
 	if err != nil {
@@ -68,14 +71,30 @@ func Follow(ctx context.Context, h *host.Host, dir string) (followed bool, err e
 	case !opens(file, key):
 		err = errors.New("this manager has not switched to the swarm's key yet")
 	case errors.Is(readErr, fs.ErrNotExist):
-		err = Write(path, key)
+		err = cmp.Or(durable.MkdirAll(filepath.Dir(path)), Write(path, key))
 	default:
 		_, err = Replace(path, key)
 	}
 	if now, _ := Read(path); err != nil && !opens(file, now) { // another process may have been faster
 		return false, fmt.Errorf("save the new unlock key in %s: %w", path, err)
 	}
-	return true, nil
+	return true, outlastReboot(h, key)
+}
+
+// outlastReboot escrows a key that is only in memory into the state directory, so that no power cut takes its last copy.
+func outlastReboot(h *host.Host, key unlock.Key) error {
+	path := filepath.Join(h.Config.StateDir, EscrowName(key))
+	if _, err := os.Stat(path); err == nil || !config.IsInMemory(h.Config.UnlockKeyFile) {
+		return nil
+	}
+	recipients, err := new(host.Recipients).Read(h.Config)
+	if err == nil && len(recipients) > 0 {
+		err = cmp.Or(durable.MkdirAll(h.Config.StateDir), Escrow(path, key, recipients))
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("keep an encrypted copy of the unlock key: %w", err)
+	}
+	return nil
 }
 
 var keptSuffix = regexp.MustCompile(`^\.[0-9a-f]{12}$`)

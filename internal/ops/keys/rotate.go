@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/swarmdr/swarmdr/internal/cluster/keyring"
+	"github.com/swarmdr/swarmdr/internal/cluster/kitsync"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/probe"
@@ -33,6 +34,11 @@ func Rotate(ctx context.Context, h *host.Host, o RotateOptions) (*keyring.Result
 	if err != nil {
 		return nil, err
 	}
+	if config.IsInMemory(r.KeyFile) {
+		if _, err := h.UnlockKey(ctx); err != nil { // it writes the file that a reboot has lost
+			return nil, err
+		}
+	}
 	all, err := o.Managers.connect(h)
 	defer host.CloseManagers(all)
 	if err != nil {
@@ -48,9 +54,31 @@ func Rotate(ctx context.Context, h *host.Host, o RotateOptions) (*keyring.Result
 	}
 	result, err := r.Run(ctx)
 	if result == nil {
-		err = durable.ExplainExists(r.Out, err)
+		return nil, durable.ExplainExists(r.Out, err)
+	}
+	if err := storeForKit(ctx, h); err != nil {
+		h.Noticef("warning: the new key is not stored for the recovery kit yet: %v. Run `swarmdr backup --mode hot` soon", err)
 	}
 	return result, err
+}
+
+// storeForKit does not wait for the next backup, because the other managers may have no copy that outlasts a power cut.
+func storeForKit(ctx context.Context, h *host.Host) error {
+	if h.Config.Kit.Anchor == "" || !config.IsInMemory(h.Config.UnlockKeyFile) {
+		return nil
+	}
+	dir, err := h.SwarmDir(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := keyring.Follow(ctx, h, dir); err != nil {
+		return err
+	}
+	key, err := keyring.Read(h.Config.UnlockKeyFile)
+	if err == nil {
+		_, err = kitsync.Sync(ctx, h, kitsync.Options{Key: key})
+	}
+	return err
 }
 
 // newRotation does all checks that need no swarm.

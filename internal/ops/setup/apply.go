@@ -255,6 +255,8 @@ func (r *run) finish(context.Context) error {
 	}
 	switch {
 	case r.manager.UnlockKey.IsZero():
+	case config.IsInMemory(cfg.UnlockKeyFile) && cfg.Kit.Anchor == "":
+		r.warnf("the unlock key is only in memory. After a reboot, this manager stays locked until you run `swarmdr key unlock --unlock-key-file FILE` with your copy")
 	case config.IsInMemory(cfg.UnlockKeyFile):
 		r.warnf("the unlock key is only in memory. After a reboot, this manager stays locked until you run `swarmdr key unlock --kit FILE`")
 	case r.result.Cron != nil:

@@ -145,3 +145,25 @@ func (s *keyRig) loseQuorumAndReboot(t *testing.T) {
 	h.follow(t, "docker node ls", "swarmdr agent run hot")
 	s.wantNoKeyOnDisks(t, "a recovery", h)
 }
+
+// TestKeyOutlastsAPowerCut cuts the power of the only manager right after a rotation, with cron, and with a kit that stores no key.
+func TestKeyOutlastsAPowerCut(t *testing.T) {
+	tier.Need(t, tier.E2E)
+	t.Parallel()
+	s := &keyRig{dataRig: newDataRig(t, startRack(t, 1))}
+	h := s.hosts[0]
+	s.installPrograms(t, h)
+	s.setUp(t, h, " --no-agent --separate-unlock-key --new-kit "+kitPath)
+	for _, rotation := range []string{
+		"docker swarm unlock-key --rotate -q >/dev/null && swarmdr backup --mode hot",
+		"rm -r /run/swarmdr-keys && swarmdr key rotate --replace-key-file --again", // as after a reboot and `docker swarm unlock`
+	} {
+		h.follow(t, rotation)
+		s.switchOff(t, 0)
+		s.switchOn(t, 0)
+		h = s.hosts[0]
+		h.awaitDocker(t)
+		h.follow(t, "swarmdr key unlock --kit "+kitPath, "docker node ls")
+	}
+	s.wantNoKeyOnDisks(t, "two rotations", h)
+}

@@ -100,7 +100,8 @@ func (h agentHost) testTextfileAndPurge(t *testing.T) {
 	wantContains(t, h.follow(t, "dpkg --purge swarmdr"), "kept /etc/swarmdr", "docker config ls --filter name=swarmdr-")
 	wantContains(t, h.follow(t, "docker config ls --filter name=swarmdr-"), "swarmdr-setup")
 	left := h.follow(t, "find /etc /usr /var/lib -xdev -path '*swarmdr*' -not -type d | sort")
-	if left != "/etc/swarmdr/notify-urls\n/etc/swarmdr/s3-credentials\n/etc/swarmdr/unlock-key\n" {
+	keys := regexp.MustCompile(`^/etc/swarmdr/notify-urls\n/etc/swarmdr/s3-credentials\n/etc/swarmdr/unlock-key\n/var/lib/swarmdr/state/unlock-key-\w+\.age\n$`)
+	if !keys.MatchString(left) {
 		t.Errorf("purge leaves\n%s", left)
 	}
 }
