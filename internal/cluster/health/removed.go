@@ -71,11 +71,12 @@ func (a *assessment) findRenamed(old *volumes.Backup) bool {
 		restore = restore.With("--mount", p.Target)
 		data = append(data, p.Data)
 	}
-	steps := remedy.Say("To go back to that data, remove the new stack, and deploy it under its old name %s", oldStack).
-		Say("To keep the new name, and restore the last backup of that data, run %s", restore.With("--keep-old", "--kit", "FILE"))
+	keep := "To keep the new name, and restore the last backup of that data,"
 	if others := a.otherUsers(heir, left); len(others) > 0 {
-		steps = steps.Say("For that restore, first scale %s to 0, because it needs the volumes to itself", words.List(others))
+		keep += " scale " + words.List(others) + " to 0 for the time of the restore, and"
 	}
+	steps := remedy.Say("To go back to that data, remove the new stack, and deploy it under its old name %s", oldStack).
+		Say("%s run %s", keep, restore.With("--keep-old", "--kit", "FILE"))
 	a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, old.Service, "service %s does not use the data of the removed service %s, which was in %s on %s",
 		heir.Name, old.Service, inventory.ListData(data), old.Hostname).
 		Fix(steps.Say("Only if you no longer need that data, remove its backups with %s", remedy.Cmd("swarmdr volume remove", old.Service)))
