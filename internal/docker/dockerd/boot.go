@@ -63,7 +63,8 @@ func (read unitReader) mayStart(properties map[string]any, ignored ...string) bo
 		names, _ := properties[dependency].([]string)
 		for _, name := range names {
 			isRuntimeLink := state == "enabled-runtime" && dependency == "WantedBy" && strings.HasSuffix(name, ".target") // it is below /run
-			if isRuntimeLink || strings.HasSuffix(name, ".timer") || slices.Contains(ignored, name) {
+			isJobTimer := strings.HasSuffix(name, ".timer") && id != ignored[0]                                           // dockerd's own timer delays its start at boot
+			if isRuntimeLink || isJobTimer || slices.Contains(ignored, name) {
 				continue
 			}
 			if read.mayStart(read(name), append(ignored, name)...) {

@@ -31,6 +31,7 @@ func TestBoot(t *testing.T) {
 		"needed by an enabled":    {units{service: unit("disabled", "RequiredBy", "app"), "app": enabled}, Boot{}},
 		"until the reboot":        {units{service: unit("enabled-runtime", "WantedBy", "multi-user.target"), "multi-user.target": unit("static", "")}, Boot{Disabled: true}},
 		"needed by a timer's job": {units{service: unit("disabled", "RequiredBy", "job.service"), "job.service": job("TriggeredBy", "job.timer"), "job.timer": enabled}, Boot{Disabled: true}},
+		"started by a timer":      {units{service: {"Id": service, "UnitFileState": "disabled", "TriggeredBy": []string{"d.timer"}}, "d.timer": enabled}, Boot{}},
 		"needed by a helper":      {units{service: unit("disabled", "RequiredBy", "job.service"), "job.service": job("WantedBy", "app"), "app": enabled}, Boot{}},
 		"needed in a cycle":       {units{service: unit("disabled", "RequiredBy", "app"), "app": unit("disabled", "WantedBy", service, "app")}, Boot{Disabled: true}},
 	} {
