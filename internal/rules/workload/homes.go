@@ -15,7 +15,8 @@ func (m *Model) homes(s *service) []Home {
 		return nil
 	}
 	byID := map[string]Home{}
-	add := func(id string, slot int) { addHome(byID, m.homeOn(s, id, slot)) }
+	isListed := map[dataOnNode]bool{}
+	add := func(id string, slot int) { addHome(byID, isListed, m.homeOn(s, id, slot)) }
 	awaited := m.awaited(s)
 	for _, t := range s.slots {
 		id := m.successor(t.home)
@@ -37,7 +38,7 @@ func (m *Model) homes(s *service) []Home {
 		}
 	}
 	for _, h := range m.missingHomes(s, byID) {
-		addHome(byID, h)
+		addHome(byID, isListed, h)
 	}
 	// The swarm deletes old tasks, and then only the hold remembers a node that was removed.
 	for _, h := range awaited {
@@ -63,18 +64,25 @@ func (m *Model) homeOn(s *service, nodeID string, slot int) Home {
 	return h
 }
 
-// addHome merges two homes on one node.
-func addHome(byID map[string]Home, more Home) {
+type dataOnNode struct {
+	Data
+	nodeID string
+}
+
+// addHome merges two homes on one node. isListed has the data in byID, because a node may have a volume for each of many tasks.
+func addHome(byID map[string]Home, isListed map[dataOnNode]bool, more Home) {
 	h, exists := byID[more.NodeID]
-	if !exists {
-		byID[more.NodeID] = more
-		return
+	if exists {
+		h.Tasks += more.Tasks
+	} else {
+		h = more
 	}
-	h.Tasks += more.Tasks
 	for _, d := range more.Data {
-		if !slices.Contains(h.Data, d) {
+		key := dataOnNode{d, more.NodeID}
+		if exists && !isListed[key] {
 			h.Data = append(h.Data, d)
 		}
+		isListed[key] = true
 	}
 	byID[more.NodeID] = h
 }
