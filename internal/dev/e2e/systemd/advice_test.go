@@ -18,7 +18,7 @@ func TestAdviceToSetUp(t *testing.T) {
 	s.db, s.files = 1, 1
 	s.install(t)
 	manager, worker := r.hosts[0], r.hosts[1]
-	s.setUpFirst(t, "")
+	s.setUpFirst(t, " --volumes labels")
 	s.setUpOthers(t, "")
 	worker.follow(t, "systemctl disable --now swarmdr")
 	manager.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres",

@@ -206,7 +206,7 @@ func (a *application) protect(t *testing.T, services int) {
 	first := a.hosts[0]
 	if a.labelled {
 		first.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres --exclude image:127.0.0.1:5000/web")
-		a.setUpFirst(t, " --bind-path /srv/shop")
+		a.setUpFirst(t, " --volumes labels --bind-path /srv/shop")
 		a.setUpOthers(t, "")
 	}
 	a.awaitTable(t)

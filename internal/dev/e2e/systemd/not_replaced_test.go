@@ -52,7 +52,7 @@ func startOnlyManager(t *testing.T) *onlyManager {
 	s := &onlyManager{dataRig: &dataRig{rack: r, server: s3test.VersityGW(t)}, m1: r.hosts[0], owner: t}
 	s.bucket, s.endpoint = s.server.Bucket(t), r.forward(t, s.server.Endpoint)
 	s.installPrograms(t, s.m1)
-	s.setUpFirst(t, "")
+	s.setUpFirst(t, " --volumes labels")
 	require.WriteFile(t, s.m1.path(kitPath), s.kit)
 	s.m1.follow(t, `sed -i -E 's/^( +)share_settings:/\1interval: `+shortInterval.String()+`\n&/' /etc/swarmdr/config.yaml`,
 		"grep ' interval: ' /etc/swarmdr/config.yaml", "systemctl restart swarmdr")

@@ -146,7 +146,7 @@ func startDataRig(t *testing.T, r *rack, db, files int) *dataRig {
 	require.WriteFile(t, first.path("/root/shop.yaml"), fmt.Sprintf(shopStack, r.name(db), r.name(files)))
 	first.follow(t, "docker stack deploy --resolve-image never --compose-file shop.yaml shop")
 	first.follow(t, "swarmdr volume policy --exclude image:127.0.0.1/postgres")
-	s.setUpFirst(t, "")
+	s.setUpFirst(t, " --volumes labels")
 	s.setUpOthers(t, "")
 	s.startWrites(t)
 	return s
