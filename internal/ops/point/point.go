@@ -2,6 +2,7 @@
 package point
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,9 +139,9 @@ func lackOf(need inventory.Need, begun time.Time) string {
 	case need.State == inventory.Excluded:
 		return ""
 	case need.State != inventory.Protected:
-		return need.Reason
+		return cmp.Or(need.Reason, "its backup is not verified")
 	case c.At.Before(begun) && !c.Unchanged:
-		return fmt.Sprintf("its backup on %s is that of %s", c.Hostname, units.Time(c.At))
+		return fmt.Sprintf("its newest backup on %s is from %s", c.Hostname, units.Time(c.At))
 	}
 	return ""
 }

@@ -51,7 +51,7 @@ func TestPointKeepsItsData(t *testing.T) {
 		t.Errorf("%d backups are left without the point, want 2", len(left))
 	}
 
-	t.Log("the data of one service has no backup, and that of another is suspect")
+	t.Log("cache has no backup, and the backup of db is suspect")
 	v.Succeed("m1", "docker service create --detach --no-resolve-image --name cache --mount src=cache,dst=/data "+e2e.ShellImage)
 	v.WaitFor("a task of cache", func() bool { return len(v.RunningOn("cache")) > 0 })
 	v.Empty(v.VolumeDir("m1", "db"))
