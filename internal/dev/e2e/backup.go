@@ -57,7 +57,8 @@ func (f *Fixture) WantNothingLeft(node string) {
 		f.Fatal(err)
 	}
 	for _, e := range entries {
-		if !want[e.Name()] && !strings.HasPrefix(e.Name(), "store-") && filepath.Ext(e.Name()) != ".age" && staysInPlace(filepath.Join(state, e.Name())) {
+		isEscrow, _ := filepath.Match("unlock-key-*.age", e.Name())
+		if !want[e.Name()] && !strings.HasPrefix(e.Name(), "store-") && !isEscrow && staysInPlace(filepath.Join(state, e.Name())) {
 			f.Errorf("%s was left in the state directory", e.Name())
 		}
 	}
