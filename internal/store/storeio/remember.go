@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"io"
 	"iter"
 	"os"
@@ -29,8 +28,8 @@ func Remember(s snapshot.Store, stateDir string) snapshot.Store {
 	v := &remembering{Store: s, dir: filepath.Join(stateDir, "listed")}
 	files, _ := os.ReadDir(v.dir) // there may be none
 	for _, f := range files {
-		if info, err := f.Info(); err == nil && time.Since(info.ModTime()).Abs() > rememberFor {
-			_ = os.Remove(filepath.Join(v.dir, f.Name())) // readCopy checks the age too
+		if c := Copy(filepath.Join(v.dir, f.Name())); !c.isFresh(rememberFor) {
+			c.Remove()
 		}
 	}
 	return v
@@ -68,33 +67,29 @@ func (s *remembering) Get(ctx context.Context, name string) (io.ReadCloser, erro
 		return s.Store.Get(ctx, name)
 	}
 	o := listed.(snapshot.Object)
-	file := filepath.Join(s.dir, fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendln(nil, s.URL(), name, o.Size, o.Modified.UnixNano(), o.ETag))))
-	if data, isWhole := readCopy(file); isWhole && s.hasDownloaded.Swap(true) {
+	o.Name = s.URL() + " " + name // all stores share the directory
+	file := CopyOf(s.dir, o)
+	if data, isWhole := readSummed(file); isWhole && s.hasDownloaded.Swap(true) {
 		return io.NopCloser(bytes.NewReader(data)), nil
 	}
 
 	data, err := Get(ctx, s.Store, name, maxRemembered+1)
 	if err != nil || int64(len(data)) != o.Size { // it has changed since the listing
-		_ = os.Remove(file) // there may be none
+		file.Remove()
 		if err != nil {
 			return nil, err
 		}
 		return s.Store.Get(ctx, name)
 	}
 	s.hasDownloaded.Store(true)
-	if sum := sha256.Sum256(data); os.MkdirAll(s.dir, 0o700) == nil {
-		_ = os.WriteFile(file, append(sum[:], data...), 0o600) // a partial copy does not match its sum
-	}
+	sum := sha256.Sum256(data)
+	file.Write(append(sum[:], data...))
 	return io.NopCloser(bytes.NewReader(data)), nil
 }
 
-func readCopy(file string) (data []byte, isWhole bool) {
-	info, err := os.Stat(file)
-	if err != nil || time.Since(info.ModTime()).Abs() > rememberFor {
-		return nil, false
-	}
-	data, err = os.ReadFile(file)
-	if err != nil || len(data) < sha256.Size {
+func readSummed(file Copy) (data []byte, isWhole bool) {
+	data, _ = file.Read(rememberFor)
+	if len(data) < sha256.Size {
 		return nil, false
 	}
 	return data[sha256.Size:], sha256.Sum256(data[sha256.Size:]) == [sha256.Size]byte(data)

@@ -30,41 +30,21 @@ func (c Cache) dirOf(store snapshot.Store, cluster string) string {
 	return filepath.Join(c.Dir, fmt.Sprintf("%.8x", sha256.Sum256([]byte(store.URL()+" "+cluster))))
 }
 
-// cachedFile returns "" for an object whose listing might not show its next change.
-func cachedFile(dir string, o snapshot.Object) string {
-	const clockStep = time.Second // of the stores that list whole seconds
-	isCoarse := o.ETag == "" && o.Modified.Nanosecond() == 0 && time.Since(o.Modified) < clockStep
-	if dir == "" || o.Modified.IsZero() || isCoarse {
-		return ""
-	}
-	version := fmt.Append(nil, o.Name, " ", o.Size, o.Modified.UnixNano(), " ", o.ETag)
-	return filepath.Join(dir, fmt.Sprintf("%.16x", sha256.Sum256(version)))
-}
-
 // download returns the record of an entry. It uses a copy only if accept does.
 func (c Cache) download(ctx context.Context, e *entry, accept func([]byte) bool) error {
-	if info, err := os.Stat(e.cached); err == nil && time.Since(info.ModTime()) < c.MaxAge {
-		if data, err := os.ReadFile(e.cached); err == nil && accept(data) {
-			return nil
-		}
+	if data, found := e.cached.Read(c.MaxAge); found && accept(data) {
+		return nil
 	}
 	data, err := storeio.Get(ctx, e.store, e.object, maxObject)
 	if err != nil {
 		return err
 	}
 	if accept(data) {
-		keep(e.cached, data)
+		e.cached.Write(data)
 	} else {
-		_ = os.Remove(e.cached) // there may be none
+		e.cached.Remove()
 	}
 	return nil
-}
-
-// keep takes a result of cachedFile.
-func keep(file string, data []byte) {
-	if file != "" && os.MkdirAll(filepath.Dir(file), 0o700) == nil {
-		_ = os.WriteFile(file, data, 0o600) // a partial copy has no valid signature
-	}
 }
 
 // store writes a signed record, and keeps the copy that it reads back. It lists the record first, so that a change
@@ -85,20 +65,20 @@ func (c Cache) store(ctx context.Context, b *Backup) error {
 	if err := storeio.Verify(ctx, b.Store, b.object(), b.signed, maxObject); err != nil {
 		return err
 	}
-	keep(cachedFile(dir, listed), b.signed)
+	storeio.CopyOf(dir, listed).Write(b.signed)
 	return nil
 }
 
 // evict removes the copies of the objects that a listing lacks, unless they are newer than that listing.
-func evict(dir string, isListed map[string]bool, listed time.Time) {
+func evict(dir string, isListed map[storeio.Copy]bool, listed time.Time) {
 	files, _ := os.ReadDir(dir) // there may be none
 	for _, f := range files {
-		path := filepath.Join(dir, f.Name())
+		path := storeio.Copy(filepath.Join(dir, f.Name()))
 		if isListed[path] {
 			continue
 		}
 		if info, err := f.Info(); err == nil && info.ModTime().Before(listed) {
-			_ = os.Remove(path) // another process may have done it
+			path.Remove()
 		}
 	}
 }

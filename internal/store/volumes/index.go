@@ -51,7 +51,7 @@ type Index struct {
 type entry struct {
 	store  snapshot.Store
 	object string
-	cached string  // the file for its copy, or empty
+	cached storeio.Copy
 	backup *Backup // once it was read
 	// ignored is what is wrong with the record, and failed is the error of the store.
 	ignored, failed error
@@ -86,7 +86,7 @@ func (c Cache) Read(ctx context.Context, stores []snapshot.Store, cluster string
 func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 	prefix := indexPrefix + x.cluster + "/"
 	dir := x.cache.dirOf(store, x.cluster)
-	isListed := map[string]bool{}
+	isListed := map[storeio.Copy]bool{}
 	var starts []time.Time
 	taken := time.Now()
 	if listings, ok := store.(*Listings); ok {
@@ -98,7 +98,7 @@ func (x *Index) list(ctx context.Context, store snapshot.Store) error {
 		}
 		if parts := strings.Split(strings.TrimPrefix(o.Name, prefix), "/"); len(parts) == 3 && strings.HasSuffix(o.Name, recordSuffix) {
 			key := parts[0] + "/" + parts[1]
-			e := &entry{store: store, object: o.Name, cached: cachedFile(dir, o)}
+			e := &entry{store: store, object: o.Name, cached: storeio.CopyOf(dir, o)}
 			x.series[key] = append(x.series[key], e)
 			isListed[e.cached] = true
 			starts = append(starts, startedOf(o.Name))
