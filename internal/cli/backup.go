@@ -46,7 +46,7 @@ func (o *backupOptions) AddFlags(c *cobra.Command) {
 	f.BoolVar(&o.backup.AllowOutage, "allow-outage", false, "allow stopping the swarm's only manager, which interrupts the control plane")
 	c.MarkFlagsMutuallyExclusive("quiet", "output")
 	must(errors.Join(f.MarkHidden("lease"), f.MarkHidden("unmarked"), f.MarkHidden("progress-fd")))
-	must(c.RegisterFlagCompletionFunc("mode", cobra.FixedCompletions([]string{"cold", "hot"}, cobra.ShellCompDirectiveNoFileComp)))
+	setChoices(c, "mode", []string{"cold", "hot"})
 }
 
 func (o *backupOptions) Validate() error {

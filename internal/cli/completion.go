@@ -18,8 +18,15 @@ import (
 // completionTimeout bounds the search for names, because the shell waits for it.
 const completionTimeout = 2 * time.Second
 
+const choicesAnnotation = "choices"
+
+// setChoices names the values that the shell offers for a flag.
+func setChoices(c *cobra.Command, flag string, values []string) {
+	must(c.Flags().SetAnnotation(flag, choicesAnnotation, values))
+}
+
 // addCompletions attaches the completion of names to all commands, according to the placeholders in their help.
-// It replaces no completion that a command has itself.
+// cobra keeps the functions of flags in a global map, so these commands are never freed.
 func addCompletions(c *cobra.Command) {
 	for _, sub := range c.Commands() {
 		addCompletions(sub)
@@ -28,8 +35,7 @@ func addCompletions(c *cobra.Command) {
 		c.ValidArgsFunction = completionOfArgs(c.Use)
 	}
 	c.Flags().VisitAll(func(f *pflag.Flag) {
-		_, hasOwn := c.GetFlagCompletionFunc(f.Name)
-		if complete := completionOfFlag(f); complete != nil && !hasOwn {
+		if complete := completionOfFlag(f); complete != nil {
 			must(c.RegisterFlagCompletionFunc(f.Name, complete))
 		}
 	})
@@ -51,6 +57,8 @@ func completionOfFlag(f *pflag.Flag) cobra.CompletionFunc {
 	placeholder, _ := pflag.UnquoteUsage(f)
 	_, takesPoint := f.Value.(interface{ point() *pointValue })
 	switch {
+	case f.Annotations[choicesAnnotation] != nil:
+		return cobra.FixedCompletions(f.Annotations[choicesAnnotation], cobra.ShellCompDirectiveNoFileComp)
 	case takesPoint:
 		return completePoints
 	case placeholder == "NODE":

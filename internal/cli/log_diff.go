@@ -84,7 +84,7 @@ func (o *logDiffOptions) AddFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&o.exitCode, "exit-code", false, "exit with code 8 if there are differences")
 	c.Flags().StringArrayVar(&o.kinds, "kind", nil, "only objects of this `KIND` (repeatable)")
 	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
-	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(logview.KindNames(), cobra.ShellCompDirectiveNoFileComp)))
+	setChoices(c, "kind", logview.KindNames())
 }
 
 func (o *logDiffOptions) compared() ([]raftlog.Kind, error) {

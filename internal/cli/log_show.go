@@ -112,8 +112,8 @@ func (o *filterOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.id, "id", "", "only objects whose ID begins with `ID`")
 	c.Flags().StringVar(&o.stack, "stack", "", "only objects of the stack of this `NAME`")
 	c.Flags().StringVar(&o.op, "op", "", "only one `OPERATION`: create, update or remove")
-	must(c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(append(logview.KindNames(), logview.KindMember), cobra.ShellCompDirectiveNoFileComp)))
-	must(c.RegisterFlagCompletionFunc("op", cobra.FixedCompletions(operations(), cobra.ShellCompDirectiveNoFileComp)))
+	setChoices(c, "kind", append(logview.KindNames(), logview.KindMember))
+	setChoices(c, "op", operations())
 }
 
 func operations() []string {

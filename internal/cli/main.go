@@ -23,6 +23,7 @@ func Main(args []string, streams *terminal.Streams) int {
 	s := streams.Safe()
 	s.OpenErrorFile()
 	root := newRootCommand(s)
+	addCompletions(root)
 	root.SetArgs(args)
 	ctx, stop := signal.NotifyContext(context.Background(), exitSignals(root, args)...)
 	defer stop()
@@ -105,7 +106,6 @@ After a loss, run "swarmdr recover plan".`,
 	addGroup(root, "Setup and keys", newSetupCommand(s), newConfigCommand(s), newStoreCommand(s), newKitCommand(s), newKeyCommand(s))
 	addGroup(root, "Automation and monitoring", newAgentCommand(s), newAutopilotCommand(s), newShipCommand(s), newMetricsCommand(s), newNotifyCommand(s))
 	root.AddCommand(newVersionCommand(s), newGuardCommand(s), newDrillHostCommand(s))
-	addCompletions(root)
 	return root
 }
 

@@ -175,7 +175,7 @@ func (o *outputOptions) describeForms() string {
 
 func (o *outputOptions) AddFlags(c *cobra.Command) {
 	c.Flags().StringVarP(&o.format, "output", "o", "table", "output format: "+o.describeForms())
-	must(c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(o.forms(), cobra.ShellCompDirectiveNoFileComp)))
+	setChoices(c, "output", o.forms())
 }
 
 func (o *outputOptions) Validate() error {

@@ -75,7 +75,7 @@ func (o *recoverOptions) AddFlags(c *cobra.Command) {
 		Repairs in a working swarm: replace remove new-id
 		After the recovery: no-setup share-credentials rebalance verify-failover
 		Stores and keys: store endpoint region profile credentials-file identity identity-passphrase-file kit-passphrase-file unlock-key-file unlock-key-command`)
-	must(c.RegisterFlagCompletionFunc("method", cobra.FixedCompletions([]string{"auto", "force-new-cluster", "rebuild"}, cobra.ShellCompDirectiveNoFileComp)))
+	setChoices(c, "method", []string{"auto", "force-new-cluster", "rebuild"})
 }
 
 func (o *recoverOptions) Validate() error {

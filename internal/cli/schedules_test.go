@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -75,4 +76,21 @@ func loadText(t *testing.T, text string) config.Config {
 		t.Errorf("%v\n%s", err, text)
 	}
 	return cfg
+}
+
+// The check of each schedule builds all commands, which once stayed in memory.
+func TestCheckOfSchedulesKeepsNoMemory(t *testing.T) {
+	heap := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before := heap()
+	for range 100 {
+		require.NoError(t, checkRun([]string{"backup", "--mode", "hot"}))
+	}
+	if kept := heap() - before; kept > 10<<20 {
+		t.Errorf("100 checks have kept %d bytes", kept)
+	}
 }

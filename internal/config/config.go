@@ -152,15 +152,6 @@ func decode(data []byte) (Config, Tree, []Problem) {
 	if err := tree.Plain.Decode(&c); err != nil {
 		problems = append(problems, syntaxProblems(err)...)
 	}
-	for _, list := range []struct {
-		field       string
-		length, max int
-	}{{"schedules", len(c.Schedules), maxSchedules}, {"stores", len(c.Stores), maxStores}} {
-		if list.length > list.max {
-			text := fmt.Sprintf("the list has %d entries, but at most %d are allowed", list.length, list.max)
-			problems = append(problems, Problem{Line: lineOf(tree.Plain, list.field), Field: list.field, Text: text})
-		}
-	}
 	for i := range c.Schedules {
 		if s := &c.Schedules[i]; s.Timeout == 0 {
 			s.Timeout = defaultTimeout

@@ -20,12 +20,6 @@ const (
 	maxBytes = 2 * textfile.MaxSize
 )
 
-// Each schedule needs a whole command line parser for its check, and each store a client.
-const (
-	maxSchedules = 200
-	maxStores    = 50
-)
-
 const tooDeep = "the file is nested too deeply, or an alias contains itself"
 
 // Tree is the YAML of a configuration file. Both documents are zero nodes for an empty file.

@@ -47,8 +47,6 @@ func TestOneRefusal(t *testing.T) {
 		{strings.Repeat("host: a\n", 1000), `c:2: mapping key "host" already defined at line 1`},
 		{strings.Repeat("host: a\n", 100_000), "too large"},
 		{strings.Repeat("#", 2<<20), "too large"},
-		{"schedules:\n" + strings.Repeat("- {name: a}\n", 201), "201 entries, but at most 200"},
-		{"stores:\n" + strings.Repeat("- {url: a}\n", 51), "51 entries, but at most 50"},
 		{bomb("[%s]"), "too large"},
 		{bomb("{<<: [%s]}"), "too large"},
 		{"x-a: &a " + strings.Repeat("a", 100_000) + "\nrecipients: [" + strings.Repeat("*a,", 100) + "]", "too large"},
