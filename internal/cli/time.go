@@ -134,8 +134,9 @@ func findPoints(ctx context.Context, s *terminal.Streams, h *host.Host, c *cobra
 }
 
 // pin replaces the text with the time that it means now. In a printed command, "90m" would mean a later one.
+// A name that awaits findPoints stays.
 func (p *pointValue) pin() {
-	if !p.Time.IsZero() {
+	if !p.Time.IsZero() && p.notTime == nil {
 		p.text = p.PointInTime.String()
 	}
 }

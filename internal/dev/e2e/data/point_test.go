@@ -41,6 +41,9 @@ func TestPointKeepsItsData(t *testing.T) {
 	v.WantPrinted("m1", []string{"snapshot", "list"}, "point before-v2")
 	v.Must("snapshot", "verify", "before-v2", "--kit", v.kit)
 	v.WantExit(2, "No point has that name", "m1", "volume", "files", "db", "--at", "before-v3", "--kit", v.kit)
+	if out, said, _ := v.Try("m1", "recover", "plan", "--rewind-to", "before-v2"); !strings.Contains(said, "--rewind-to is the point before-v2") {
+		t.Errorf("the plan has not found the point:\n%s%s", out, said)
+	}
 	v.Fails("the protected snapshot", "volume", "remove", "db")
 
 	v.Must("snapshot", "copy", "before-v2", "--to", third)
