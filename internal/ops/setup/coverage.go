@@ -57,7 +57,7 @@ func (r *run) findData(ctx context.Context) error {
 	r.manager.HasVolumes = swarm.Policy.Volumes == workload.AllData
 	r.result.Volumes = swarm.Policy.Volumes
 	need := ""
-	isRequired := r.Answers.Volumes == workload.AllData
+	isRequired := r.Answers.Volumes == workload.AllData && !isDefault
 	if r.manager.HasVolumes {
 		need = "the policy covers all data"
 	}
@@ -66,13 +66,13 @@ func (r *run) findData(ctx context.Context) error {
 		r.result.Unprotected = r.result.Unprotected || s.Action == workload.NotRequested || s.Action == workload.Invalid
 		if s.Policy != nil && slices.ContainsFunc(s.Homes, func(h workload.Home) bool { return h.NodeID == r.node.NodeID }) {
 			need = fmt.Sprintf("%s has data of the service %s", r.node.Hostname, s.Name)
-			isRequired = true
+			isRequired = isRequired || !isDefault || !s.ByPolicy
 		}
 	}
 	if need == "" {
 		return nil
 	}
-	if err = r.findRestic(ctx); err != nil && isRequired && r.Kit == nil && !isDefault {
+	if err = r.findRestic(ctx); err != nil && isRequired && r.Kit == nil {
 		return fmt.Errorf("%s: %w", need, err)
 	} else if err != nil {
 		r.warnf("%s: %v. Until restic is installed, no data on this node is backed up", need, err)
@@ -83,12 +83,15 @@ func (r *run) findData(ctx context.Context) error {
 // takesDefaultPolicy reports whether this is the first setup of a swarm, and nobody says or is asked which data to back up.
 func (r *run) takesDefaultPolicy(ctx context.Context, p workload.Policy) bool {
 	isNewSwarm := r.isFirst() && r.Kit == nil && !r.recovered() && p.Volumes == "" && p.Err == nil
-	if !isNewSwarm || r.Answers.Volumes != "" || r.Offer != nil {
+	if !isNewSwarm || r.namesData() || r.Offer != nil {
 		return false
 	}
 	first, _ := readClaim(ctx, r.engine) // claimFirst reports an error, before the policy is set
 	return first.NodeID == "" || first.NodeID == r.node.NodeID
 }
+
+// namesData reports whether the flags say what to back up. The default would allow more than the paths that they name.
+func (r *run) namesData() bool { return r.Answers.Volumes != "" || len(r.Answers.BindPaths) > 0 }
 
 // chooseVolumes shows what the policy for all data covers, if that is chosen, in effect, or on offer.
 func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {
@@ -213,8 +216,8 @@ func (r *run) showRest(found node.Result) (paths []string) {
 
 // findWorkerData sees only the containers, because a worker can read neither the services nor the policy.
 func (r *run) findWorkerData(ctx context.Context) error {
-	if isNew := !r.manager.Has("stores") && !r.manager.Has("volumes.task_binds") && !r.host.HasRunAgent() && r.Node == nil; isNew {
-		r.Answers.Volumes = cmp.Or(r.Answers.Volumes, workload.AllData)
+	if isNew := !r.manager.Has("stores") && !r.manager.Has("volumes.task_binds") && !r.host.HasRunAgent() && r.Node == nil; isNew && !r.namesData() {
+		r.Answers.Volumes = workload.AllData
 	}
 	switch r.Answers.Volumes {
 	case "":

@@ -113,6 +113,17 @@ func TestDefaultPolicy(t *testing.T) {
 	}
 }
 
+func TestBindPathEndsTheDefaultPolicy(t *testing.T) {
+	m := newFakeSwarm(t, 1)[0]
+	m.services = dataOn("m1")
+	o := m.withStore()
+	o.Answers.BindPaths = []string{"/srv/app"}
+	m.mustSetUp(o)
+	if v := m.host().Config.Volumes; m.policy.Volumes != "" || v.TaskBinds || !slices.Equal(v.BindPaths, o.Answers.BindPaths) {
+		t.Errorf("got the policy %q and the settings %+v", m.policy.Volumes, v)
+	}
+}
+
 func TestFurtherManagerKeepsThePolicy(t *testing.T) {
 	all := newFakeSwarm(t, 2)
 	all[0].mustSetUp(all[0].withLabels())
@@ -157,9 +168,11 @@ func TestMissingResticOnlyWarnsWithAKit(t *testing.T) {
 	m := newFakeSwarm(t, 1)[0]
 	bare := m.read(configFile)
 	m.services = dataOn("m1", workload.BackupLabel)
-	_, err := m.setUp(m.withLabels())
-	wantError(t, err, restic.ErrUnusable)
-	m.wantUntouched()
+	for _, o := range []Options{m.withLabels(), m.withStore()} {
+		_, err := m.setUp(o)
+		wantError(t, err, restic.ErrUnusable)
+		m.wantUntouched()
+	}
 
 	m.services = workload.Swarm{}
 	m.mustSetUp(m.withStore())
