@@ -349,9 +349,17 @@ func isFilePattern(pattern string) bool {
 	return true
 }
 
-// validPatterns leaves out the patterns that only an earlier release has accepted.
-func validPatterns(stored []string) []string {
-	return slices.DeleteFunc(slices.Clone(stored), func(pattern string) bool { return !isFilePattern(pattern) })
+// validPatterns reads the patterns that only an earlier release has accepted. "./name" means "/name", and the others are dropped.
+func validPatterns(stored []string) (valid []string) {
+	for _, pattern := range stored {
+		if strings.HasPrefix(pattern, "./") {
+			pattern = pattern[len("."):]
+		}
+		if isFilePattern(pattern) {
+			valid = append(valid, pattern)
+		}
+	}
+	return valid
 }
 
 // MatchesFile reports whether a pattern matches a path that is relative to its mount, or a directory above that path. A

@@ -57,7 +57,7 @@ func excluding(pattern string) map[string]string {
 }
 
 // Earlier releases have stored patterns that restic reads in another way.
-func TestAmbiguousPatternLeavesNothingOut(t *testing.T) {
+func TestAmbiguousPatternLeavesOutOnlyWhatItSays(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "n1")
 	patterns := []string{"./cache", "acme//cache", "other/../cache", "cache/.", "acme[/]cache"}
@@ -66,12 +66,13 @@ func TestAmbiguousPatternLeavesNothingOut(t *testing.T) {
 		w.State.Policy.Exclude = append(w.State.Policy.Exclude, "files:"+pattern)
 	}
 	w.Deploy("app", excluding(""), volumetest.VolumeAt("uploads", "/up"))
-	all := files{"cache/page": "1", "acme/cache/invoice": "2"}
-	w.Write(w.Uploads(), all)
-	if recorded := w.BackUp("")[0].Backup.Parts[0].Files; recorded != 2 {
+	wanted := files{"acme/cache/invoice": "2"}
+	w.Write(w.Uploads(), wanted)
+	w.Write(w.Uploads(), files{"cache/page": "1"})
+	if recorded := w.BackUp("")[0].Backup.Parts[0].Files; recorded != 1 {
 		t.Errorf("the record has %d files", recorded)
 	}
 	w.Empty(w.Uploads())
 	w.MustRestore("app", volumerestore.Options{})
-	w.Want(w.Uploads(), all)
+	w.Want(w.Uploads(), wanted)
 }
