@@ -129,5 +129,8 @@ func IsHostPath(name string) bool {
 // ReadsHostLogs reports whether a mount of this path only shows a container the logs of others, as for a log shipper.
 // Such a mount counts as a host path.
 func ReadsHostLogs(name string, readOnly bool) bool {
-	return readOnly && strings.HasPrefix(path.Clean(name), "/var/log/")
+	return readOnly && IsBelowHostLogs(name)
 }
+
+// IsBelowHostLogs is false for /var/log itself.
+func IsBelowHostLogs(name string) bool { return strings.HasPrefix(path.Clean(name), "/var/log/") }

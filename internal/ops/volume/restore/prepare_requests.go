@@ -58,8 +58,7 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		source := p.sourceOf(step, d, all)
 		from := source.backup
 		part, covered := from.Part(d)
-		wasLeftOut := b.Dump != "" && b.Labels == nil && s.MountOf(d).ReadOnly // by an earlier version
-		if !covered && (!slices.Contains(wanted, d) || wasLeftOut) {
+		if !covered && (!slices.Contains(wanted, d) || step.wasLeftOutByRelease(d)) {
 			continue
 		}
 		dl, found := find.First(step.downloads, func(dl *download) bool { return dl.backup.Name() == from.Name() && maps.Equal(dl.names, source.names) })
@@ -96,6 +95,16 @@ func (p *preparation) addDownloads(ctx context.Context, step *Step, all []*Step)
 		request.Command, err = restoreCommand(s, step, request.Password)
 	}
 	return err
+}
+
+// wasLeftOutByRelease reports whether the backup lacks data only because its release has never copied such data. That is a
+// read-only mount beside a dump, or a directory of logs.
+func (s *Step) wasLeftOutByRelease(d workload.Data) bool {
+	b := s.Backup
+	if b.Dump != "" && b.Labels == nil && s.service.MountOf(d).ReadOnly {
+		return true
+	}
+	return b.ByPolicy && slices.Contains(b.Excluded, d) && workload.IsBelowHostLogs(d.Source)
 }
 
 // data returns what the node of a step needs. Swarm may start a replica on any node of the restore, so each

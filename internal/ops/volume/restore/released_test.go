@@ -24,6 +24,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/docker/engine"
 	"github.com/swarmdr/swarmdr/internal/docker/imagearchive"
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
+	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
@@ -359,4 +360,19 @@ func TestRecoveryJournalOfRelease(t *testing.T) {
 	if j.Recovered().IsZero() {
 		t.Error("the recovery does not count as done")
 	}
+}
+
+// Release 103ffecc has left each directory below /var/log out, and has recorded that as an exclusion does.
+func TestBackupWithoutLogsRestores(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "n1")
+	logs := []string{"mount:/var/log"}
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Exclude: logs})
+	w.Deploy("app", nil, volumetest.VolumeAt("uploads", "/up"), volumetest.BindAt("/var/log/swarmdr-test-absent", "/logs"))
+	w.Write(w.Uploads(), volumetest.Photos)
+	w.BackUp("")
+	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{Remove: logs})
+	w.Empty(w.Uploads())
+	w.MustRestore("app", volumerestore.Options{})
+	w.Want(w.Uploads(), volumetest.Photos)
 }
