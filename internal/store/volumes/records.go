@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -35,5 +36,8 @@ func (x *Index) RecordsFor(ctx context.Context, model *workload.Model, by time.T
 			}
 		}
 	}
-	return Records{Newest: newest, HasFailedStore: len(x.failedListings) > 0}, nil
+	return Records{Newest: newest, HasFailedStore: x.ListingError() != nil}, nil
 }
+
+// ListingError returns the error of the first store that could not be read, or nil.
+func (x *Index) ListingError() error { return cmp.Or(x.failedListings...) }

@@ -78,7 +78,7 @@ func (x *Index) isFromCopy(u Unreadable) bool {
 // Only then is it known which
 // data no backup refers to. Call Everything first. Errors wrap snapshot.ErrStore or ErrUnreadable.
 func (x *Index) CheckComplete() error {
-	failed := cmp.Or(x.failedListings...)
+	failed := x.ListingError()
 	for _, entries := range x.series {
 		for _, e := range entries {
 			failed = cmp.Or(failed, e.failed)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
@@ -17,7 +18,7 @@ func TestAudit(t *testing.T) {
 	tests := map[string]func(*testing.T){}
 	for name, test := range map[string]func(*world){
 		"no answer": testAuditWithoutAnswer, "untouched node": testUntouchedNode, "accepted": testAcceptedMount, "share": testSurvivingShare,
-		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss,
+		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss, "failed store": testStoreFailsBeforeAudit,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -46,6 +47,17 @@ func testAuditWithoutAnswer(w *world) {
 	wantState(w, finish(), workload.MountRestored)
 	w.BackUp("")
 	w.WantFinding("app", "")
+}
+
+// The other store answers, but has no record of the service.
+func testStoreFailsBeforeAudit(w *world) {
+	w.DeployApp()
+	j := &recovery.Journal{Begun: time.Now()}
+	j.Plan.Services = &recovery.ServicePlan{HasBackups: true, Restores: []recovery.DataBackup{{Service: "app", NodeID: "n1", Name: w.Backups("app")[0].Name()}}}
+	w.Empty(w.Uploads())
+	w.Host.Config.Stores = []config.Store{{URL: "file://" + w.Identity}, {URL: "file://" + w.TempDir()}} // the first is no directory
+	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	w.WantError(err, "read the backups")
 }
 
 func testUntouchedNode(w *world) {

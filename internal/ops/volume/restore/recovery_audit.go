@@ -34,7 +34,11 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 	}
 	isRequested := slices.ContainsFunc(s.Inventory.Services, (*inventory.Service).Requested)
 	if isRequested || (len(s.Inventory.Services) > 0 && len(r.Host.StoreConfigs()) > 0) { // backups continue without their settings
-		if err := s.ReadBackups(ctx, by); err != nil && (isRequested || j.Plan.ExpectsBackups()) {
+		err := s.ReadBackups(ctx, by)
+		if err == nil && lacksPlannedRecord(s.Inventory, &j.Plan) {
+			err = s.Index.ListingError()
+		}
+		if err != nil && (isRequested || j.Plan.ExpectsBackups()) {
 			return workload.Audit{Short: s.Inventory.Model.Short()}, fmt.Errorf("read the backups: %w", err)
 		}
 	}
@@ -49,6 +53,13 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 	mounts := a.Owed()
 	a.Check(ctx, mounts)
 	return a.Report(mounts), noteAudit(ctx, s, a, mounts)
+}
+
+// lacksPlannedRecord reports whether a service has no record left, so that the audit would owe it nothing.
+func lacksPlannedRecord(inv *inventory.Inventory, p *recovery.Plan) bool {
+	return p.Services != nil && slices.ContainsFunc(p.Services.Restores, func(b recovery.DataBackup) bool {
+		return b.Name != "" && inv.Service(b.Service) != nil && len(inv.NewestGood(b.Service)) == 0
+	})
 }
 
 func (r *Recovery) newAuditor(ctx context.Context, inv *inventory.Inventory, p *recovery.Plan, begun time.Time) *audit.Auditor {
