@@ -88,8 +88,14 @@ func (rs *restorer) forgetPrefetched(t target, j journal) error {
 	return rs.saveJournal(j)
 }
 
+// hasRecentRestore protects a complete download, because its restore holds no lock while it waits for other nodes.
+func (w *worker) hasRecentRestore() bool {
+	info, err := os.Stat(statePath(w.Host, journalFile))
+	return err == nil && time.Since(info.ModTime()) < 24*time.Hour
+}
+
 // removePrefetched removes what an interrupted restore has downloaded beside the mounts of a backup. It leaves the mounts that
-// are locked. A restore that is between two requests downloads the files again.
+// are locked.
 func (b *backup) removePrefetched(ctx context.Context) {
 	for _, m := range b.Mounts {
 		l, err := b.locate(ctx, m)
@@ -112,6 +118,9 @@ func (rs *restorer) removePrefetched(t target) error {
 	j, err := rs.readJournal()
 	if err != nil {
 		return err
+	}
+	if j[t.prefetchDir()] != "" && rs.hasRecentRestore() {
+		return nil
 	}
 	rs.savedJournal = maps.Clone(j)
 	if err := rs.forgetPrefetched(t, j); err != nil {

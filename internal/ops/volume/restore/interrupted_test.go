@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
@@ -56,9 +57,12 @@ func testLeftDownload(w *world) {
 	s.Editor = killedEditor{w}
 	_, err := volumerestore.RunIn(w.Context(), s, "app", confirmedOptions(w))
 	w.WantError(err, "killed")
+	w.BackUp("") // to the node, the restore may still run
 	_, err = os.Stat(dir + datadir.StagingName)
 	require.NoError(w, err)
 
+	yesterday := time.Now().Add(-25 * time.Hour)
+	require.NoError(w, os.Chtimes(w.Nodes["n1"].Host.Config.StateDir+"/volume-restores.json", yesterday, yesterday))
 	w.BackUp("")
 	if _, err := os.Stat(dir + datadir.StagingName); !errors.Is(err, os.ErrNotExist) {
 		w.Errorf("the download is left: %v", err)
