@@ -34,8 +34,9 @@ func TestRecentChangesAreThoseOfUsers(t *testing.T) {
 		{"the status of an update", func(s *api.Service) { s.UpdateStatus = &api.UpdateStatus{State: api.UpdateStatus_COMPLETED} }, false},
 		{"a deployment that ends the hold", func(s *api.Service) {
 			s.Spec.Annotations.Labels = nil
-			s.Spec.Task.GetContainer().Image = "db:2"
+			s.Spec.Endpoint = nil
 		}, true},
+		{"an image", func(s *api.Service) { s.Spec.Task.GetContainer().Image = "db:2" }, true},
 		{"a constraint", func(s *api.Service) { s.Spec.Task.Placement.Constraints = nil }, true},
 		{"a label for backups", func(s *api.Service) { s.Spec.Annotations.Labels = map[string]string{workload.PauseLabel: "true"} }, true},
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
 )
 
@@ -83,6 +84,8 @@ func isAutomatic(before raftlog.Object, a raftlog.Action) bool {
 	for _, f := range fields {
 		switch path := strings.Join(f.Path, "."); {
 		case f.Churn:
+		case path == "spec.annotations.labels."+workload.HeldLabel && f.After == "": // a deployment ends a hold just as swarmdr does
+			return false
 		case swarmdrLabel.MatchString(path) && !userLabel.MatchString(path):
 			hasOwnLabel = true
 		case overridden.MatchString(path):
