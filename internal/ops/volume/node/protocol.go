@@ -51,7 +51,7 @@ type Op string
 // The operations. All can be repeated.
 const (
 	// Check changes nothing. It verifies that restic works, and reports which mounts have data. It also describes the
-	// containers and the images, as Survey does.
+	// images and, if it has no mounts, the containers, as Survey does.
 	Check Op = "check"
 	// Diagnose changes nothing, and needs neither restic nor dockerd. It reports the condition of dockerd and its disk.
 	Diagnose Op = "diagnose"

@@ -157,6 +157,7 @@ func (rs *restorer) check(ctx context.Context) error {
 		return c.ServiceID == rs.ServiceID || slices.Contains(rs.ToStop, c.ServiceID)
 	})
 	targets = slices.DeleteFunc(targets, rs.skips)
+	rs.noteBlocked(ctx, others) // the waits for several mounts then overlap
 	if err := rs.checkUnused(ctx, others, targets); err != nil {
 		return fmt.Errorf("%w: stop that container, or scale its service to 0", err)
 	}

@@ -124,6 +124,19 @@ func (w *worker) survey(ctx context.Context) error {
 	return w.describeContainers(ctx)
 }
 
+// describeHost is the general part of a Check. A plan has one request for each service, so a request about mounts gets only its images.
+func (w *worker) describeHost(ctx context.Context) error {
+	if len(w.Mounts) == 0 {
+		w.result.StoppedTasks = w.findStoppedTasks(ctx)
+		return w.describeContainers(ctx)
+	}
+	containers, err := w.Engine.Containers(ctx)
+	if err != nil {
+		return err
+	}
+	return w.findImages(ctx, containers)
+}
+
 func (w *worker) describeContainers(ctx context.Context) error {
 	containers, err := w.Engine.Containers(ctx)
 	layers := make(chan map[string][]volumes.ContainerData, 1)

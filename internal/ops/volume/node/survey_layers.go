@@ -42,8 +42,7 @@ var (
 
 // searchLayers returns the databases that tasks have written into their containers, by container ID.
 func (w *worker) searchLayers(ctx context.Context, containers []engine.Container) map[string][]volumes.ContainerData {
-	isAboutMounts := w.Op == Check && len(w.Mounts) > 0
-	if w.FindLayer == nil || isAboutMounts {
+	if w.FindLayer == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, layersTimeout)

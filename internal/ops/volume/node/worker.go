@@ -117,8 +117,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case AwaitExit:
 		return restores.awaitExit(ctx)
 	case Check:
-		w.result.StoppedTasks = w.findStoppedTasks(ctx)
-		if err := w.describeContainers(ctx); err != nil {
+		if err := w.describeHost(ctx); err != nil {
 			return err
 		}
 		if onlyLooks := len(w.Mounts) > 0 && len(w.Snapshots) == 0; onlyLooks {
