@@ -82,15 +82,15 @@ func TestVolumeStatus(t *testing.T) {
 	for _, b := range f.ReadStatus("m1").Data.All() {
 		out += b.Service + ": " + b.Describe(time.Now()) + "\n"
 	}
-	match(out, `^files: \d+ s ago \(live\)$`, `^far: excluded$`)
+	match(out, `^files: \d+ s ago \(unsafe\)$`, `^far: excluded$`)
 	for _, source := range [][]string{nil, {"--snapshot", "latest", "-i", f.Identity()}} {
 		out = f.On("m1", append([]string{"services"}, source...)...)
-		match(out, `^files .* ago \(live\)  +node`, `^far .* excluded  +node`, "SQLite")
+		match(out, `^files .* ago \(unsafe\)  +node`, `^far .* excluded  +node`, "SQLite")
 	}
 	t.Log(out)
 	match(a.Get("m1", "/metrics"), `^swarmdr_data_backup_timestamp_seconds.*"files"} 1\.`, `^swarmdr_data_backup_missing_mounts.*"files"} 0`,
 		`^swarmdr_data_backup_excluded_mounts.*"far"} 1`, `^swarmdr_schedule_running{command="volume backup"`)
-	match(a.Get("m1", "/"), `ago \(live\)`, `volume far \(not requested\)`)
+	match(a.Get("m1", "/"), `ago \(unsafe\)`, `volume far \(not requested\)`)
 
 	// The store accepts connections and never answers, so only a timeout ends the request.
 	listener, err := e2e.ListenIn(f.Node("m1").NetNS(), "127.0.0.1:1")
