@@ -44,6 +44,9 @@ func FindLeftovers(ctx context.Context, h *host.Host, known standing.Known) Left
 	policy := workload.Policy{Exclude: cmp.Or(known.Listing, &replacement.Listing{}).Exclude}
 	for i, l := range data {
 		data[i].CurrentOn = backups.CurrentOn(l.Data)
+		if errors.Is(storeErr, errNoKeys) && known.Verdict.SuccessorHas(l.Data) {
+			data[i].CurrentOn = known.Verdict.Successor
+		}
 		data[i].IsExcluded = l.LastBackup.IsZero() && (l.IsExcluded || excludesLeftover(policy, l))
 	}
 	return Leftovers{append([]node.Leftover{}, data...), errlist.Text(storeErr), errlist.Text(dataErr)}
@@ -57,9 +60,14 @@ func excludesLeftover(p workload.Policy, l node.Leftover) bool {
 	return p.ExcludesData(l.Data) || (len(l.Uses) > 0 && !slices.ContainsFunc(l.Uses, isWanted))
 }
 
+var errNoKeys = errors.New("this worker has no keys for the bucket")
+
 // readSuccession tells the host's backups by their time, because the successor may have the same node ID.
 func readSuccession(ctx context.Context, h *host.Host, known standing.Known) (s inventory.Succession, err error) {
 	v := known.Verdict
+	if v.IsWorker && !h.NamesStores() { // its default store is empty
+		return s, errNoKeys
+	}
 	index, err := readIndexWithKitSigners(ctx, h, v.ClusterID, known.Anchor)
 	if err != nil {
 		return s, err

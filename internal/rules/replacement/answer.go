@@ -30,8 +30,16 @@ type Listing struct {
 type Removal struct {
 	// Successor is the host name of the node to which a recovery has given its place, or empty.
 	Successor string `json:"successor,omitempty"`
+	// Restored is the data that the successor has got. A worker without keys has no other evidence of that.
+	Restored []RestoredData `json:"restored,omitempty"`
 	// Constraints name the node's ID. Their keys are the names of services.
 	Constraints map[string][]string `json:"constraints,omitempty"`
+}
+
+// RestoredData is data that a recovery has put on a node, or has verified there.
+type RestoredData struct {
+	workload.Data
+	At time.Time `json:"at"`
 }
 
 // Answer is what a manager of the same cluster ID knows about the host that asks, and about itself.

@@ -4,8 +4,10 @@ package replacement
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -39,6 +41,11 @@ type Verdict struct {
 
 // IsOnlyRemoved reports whether nothing is known to have taken the host's place.
 func (v *Verdict) IsOnlyRemoved() bool { return v.Recovered.IsZero() && v.Successor == "" }
+
+// SuccessorHas reports whether the successor has got some data since the host was lost.
+func (v *Verdict) SuccessorHas(d workload.Data) bool {
+	return slices.ContainsFunc(v.Restored, func(got RestoredData) bool { return got.Data == d && got.At.After(v.Lost) })
+}
 
 func (v *Verdict) isFinal() bool { return v != nil && !v.IsProvisional }
 
