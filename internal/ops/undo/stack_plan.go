@@ -10,6 +10,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/ops/volume"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/inventory"
 	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 	"github.com/swarmdr/swarmdr/pkg/raftlog"
@@ -264,7 +265,7 @@ func (r *stackRun) chooseToken() {
 }
 
 func (r *stackRun) addGuards() {
-	today := workload.New(r.today)
+	today := inventory.New(workload.New(r.today), nil)
 	for _, s := range r.swarm.Inventory.Model.Services() {
 		if reversion := r.objects.Revert[s.Name]; slices.Contains(r.result.Stops, s.Name) && !reversion.IsDone {
 			guard := r.data.Guard(s, today)

@@ -133,7 +133,28 @@ func (t target) lacksFiles() bool {
 	return !has && err == nil
 }
 
-func (rs *restorer) check(ctx context.Context) error {
+// checkHost carries out a Check. A plan has a request for each service, so one about mounts describes no containers.
+func (rs *restorer) checkHost(ctx context.Context) error {
+	containers, err := rs.Engine.Containers(ctx)
+	if err != nil {
+		return err
+	}
+	if len(rs.Mounts) == 0 {
+		rs.result.StoppedTasks = rs.findStoppedTasks(ctx)
+		err = rs.describeContainers(ctx, containers)
+	}
+	if err := errors.Join(err, rs.findImages(ctx, containers)); err != nil {
+		return err
+	}
+	if onlyLooks := len(rs.Mounts) > 0 && len(rs.Snapshots) == 0; !onlyLooks {
+		if rs.program, err = restic.Find(ctx, rs.Host.Config.Volumes.Restic); err != nil {
+			return err
+		}
+	}
+	return rs.check(ctx, containers)
+}
+
+func (rs *restorer) check(ctx context.Context, containers []engine.Container) error {
 	j, err := rs.readJournal()
 	if err != nil {
 		return err
@@ -149,11 +170,7 @@ func (rs *restorer) check(ctx context.Context) error {
 	for _, t := range targets {
 		rs.result.Paths = append(rs.result.Paths, t.path)
 	}
-	others, err := rs.Engine.Containers(ctx)
-	if err != nil {
-		return err
-	}
-	others = slices.DeleteFunc(others, func(c engine.Container) bool {
+	others := slices.DeleteFunc(containers, func(c engine.Container) bool {
 		return c.ServiceID == rs.ServiceID || slices.Contains(rs.ToStop, c.ServiceID)
 	})
 	targets = slices.DeleteFunc(targets, rs.skips)

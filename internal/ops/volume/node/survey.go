@@ -121,24 +121,13 @@ func (w *worker) survey(ctx context.Context) error {
 			w.result.Found = append(w.result.Found, f)
 		}
 	}
-	return w.describeContainers(ctx)
-}
-
-// describeHost is the general part of a Check. A plan has one request for each service, so a request about mounts gets only its images.
-func (w *worker) describeHost(ctx context.Context) error {
-	if len(w.Mounts) == 0 {
-		w.result.StoppedTasks = w.findStoppedTasks(ctx)
-		return w.describeContainers(ctx)
-	}
-	containers, err := w.Engine.Containers(ctx)
-	if err != nil {
+	if containers, err = w.Engine.Containers(ctx); err != nil { // the search may have taken long
 		return err
 	}
-	return w.findImages(ctx, containers)
+	return errors.Join(w.describeContainers(ctx, containers), w.findImages(ctx, containers))
 }
 
-func (w *worker) describeContainers(ctx context.Context) error {
-	containers, err := w.Engine.Containers(ctx)
+func (w *worker) describeContainers(ctx context.Context, containers []engine.Container) (err error) {
 	layers := make(chan map[string][]volumes.ContainerData, 1)
 	go func() { layers <- w.searchLayers(ctx, containers) }() // it then overlaps the wait for blocked mounts
 	w.noteBlocked(ctx, containers)
@@ -153,7 +142,7 @@ func (w *worker) describeContainers(ctx context.Context) error {
 		w.result.Tasks = append(w.result.Tasks, task)
 		err = errors.Join(err, taskErr)
 	}
-	return errors.Join(err, w.findImages(ctx, containers))
+	return err
 }
 
 // lastingData is DataOf without the cache of a builder, the data of a short-lived container, and the anonymous volumes

@@ -117,18 +117,10 @@ func (w *worker) run(ctx context.Context) (err error) {
 	case AwaitExit:
 		return restores.awaitExit(ctx)
 	case Check:
-		if err := w.describeHost(ctx); err != nil {
-			return err
-		}
-		if onlyLooks := len(w.Mounts) > 0 && len(w.Snapshots) == 0; onlyLooks {
-			return restores.check(ctx)
-		}
+		return restores.checkHost(ctx)
 	}
 	if w.program, err = restic.Find(ctx, w.Host.Config.Volumes.Restic); err != nil {
 		return err
-	}
-	if w.Op == Check {
-		return restores.check(ctx)
 	}
 	do := map[Op]func(context.Context) error{
 		Backup: backups.backUp,

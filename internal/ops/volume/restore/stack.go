@@ -165,14 +165,14 @@ func (k *Stack) Nodes() (ids []string) {
 
 // Guard returns the hold that keeps a planned service off all nodes. today has the service before its spec changes. Without a
 // step it stays on the nodes that it uses today, because they have its newest data.
-func (k *Stack) Guard(spec workload.Service, today *workload.Model) workload.Guard {
+func (k *Stack) Guard(spec workload.Service, today *inventory.Inventory) workload.Guard {
 	r := k.manual
 	s := r.Inventory.Service(spec.Name)
 	if s == nil {
 		return workload.DataService{Service: spec}.NewGuard()
 	}
 	homes := homesOf(s)
-	if now := inventory.New(today, nil).Service(s.Name); !k.Restores(s.Name) && now != nil && len(now.Homes) >= len(homes) {
+	if now := today.Service(s.Name); !k.Restores(s.Name) && now != nil && len(now.Homes) >= len(homes) {
 		if !slices.ContainsFunc(now.Homes, func(h workload.Home) bool { return !r.model().MayRun(spec, h.NodeID) }) {
 			homes = now.Homes
 		}
