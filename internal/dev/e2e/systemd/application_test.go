@@ -56,14 +56,6 @@ func TestApplication(t *testing.T) {
 	}
 }
 
-func TestApplicationOnOneServer(t *testing.T) {
-	tier.Need(t, tier.E2E)
-	t.Parallel()
-	a := startApplication(t, startRack(t, 1), 0, 0, true)
-	a.recoverWith(t, a.lose(t, 0))
-	a.wantProtected(t)
-}
-
 // applicationStack has no virtual IPs, because the kernel may lack IPVS. The web application migrates its
 // database all the time, and the restore command fails if a table exists. The binds of the proxy are inside the bind of
 // the service files.

@@ -196,8 +196,13 @@ func (s *everydaySwarm) readData(t *testing.T) string {
 }
 
 func (s *everydaySwarm) status(t *testing.T, slot int) (screen string, isOK bool) {
-	screen, err := s.hosts[slot].run("swarmdr", "status")
-	return screen, exitCode(t, err) == 0
+	within(noticeTime, time.Second, func() bool { // the other tests can stall this host's loop device for a second
+		var err error
+		screen, err = s.hosts[slot].run("swarmdr", "status")
+		isOK = exitCode(t, err) == 0
+		return !strings.Contains(screen, "disk is slow: fsync")
+	})
+	return screen, isOK
 }
 
 // becomesOK also waits for the tasks, because status may not count them.

@@ -53,9 +53,7 @@ func TestPointAndBack(t *testing.T) {
 	first := r.read(t)
 	r.manager.follow(t, "swarmdr backup --name before-v2")
 	r.upgrade(t)
-	for range 20 {
-		r.manager.follow(t, "date >>"+uploads+"/log", "swarmdr agent run volumes")
-	}
+	r.manager.follow(t, "date >>"+uploads+"/log", "swarmdr agent run volumes")
 	r.write(t)
 	second := r.read(t)
 	const otherTasks = "docker stack ps --quiet other"

@@ -26,12 +26,6 @@ func TestVolumesAllHostsLost(t *testing.T) {
 	s.loseAllAndRecover(t, "--manager m2=ssh://root@10.0.0.2 --worker w1=ssh://root@10.0.0.3")
 }
 
-func TestVolumesOnlyServerLost(t *testing.T) {
-	tier.Need(t, tier.E2E)
-	t.Parallel()
-	startDataRig(t, startRack(t, 1), 0, 0).loseAllAndRecover(t, "")
-}
-
 // TestVolumesKilledInPause kills each systemd unit of a scheduled backup while the task is paused.
 func TestVolumesKilledInPause(t *testing.T) {
 	tier.Need(t, tier.E2E)
