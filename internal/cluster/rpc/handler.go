@@ -134,8 +134,7 @@ func (a *api) getReport(w http.ResponseWriter, r *http.Request) {
 
 func reply(w http.ResponseWriter, ans answer, err error) {
 	if err != nil {
-		f := failureOf(err)
-		refuse(w, http.StatusServiceUnavailable, f.Code, f.Text)
+		write(w, http.StatusServiceUnavailable, answer{Error: failureOf(err)})
 		return
 	}
 	write(w, http.StatusOK, ans)
