@@ -158,7 +158,7 @@ func newFoundRig(t *testing.T, cells []*foundCell) *foundRig {
 	v := newFastRig(t, lab.Options{Managers: 1})
 	v.Configs = v.BareConfigs()
 	r := &foundRig{VolumeRig: v, cells: cells, kit: v.Dir + "/kit.txt", disks: v.HostDir()}
-	r.Succeed("m1", "mkdir -p image/"+inImage+"_{"+inBind+","+inReadOnly+"} && mkfs.ext4 -q -d image cloud.img 64M")
+	r.Succeed("m1", "mkdir -p image/"+inImage+"_{"+inBind+","+inReadOnly+"} && mkfs.ext4 -q -d image cloud.img 512M") // with space for the local copy of a pause
 	nodetest.MountDisk(t, "ext4", filepath.Join(r.disks, survivingDisk))
 	r.mountNewDisks()
 	return r

@@ -1,6 +1,7 @@
 package systemd_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -53,13 +54,13 @@ var partitionRows = []aliveRow{
 	realLoss("ordinary loss", loseMajorityAfterBackup),
 	realLoss("one after the other", loseOneAfterTheOther),
 	realLoss("loss after a partition", loseMajorityAfterHealing),
-	realLoss("loss of the store too", loseMajorityAndStore),
+	realLoss("loss of the store too", loseMajorityAndStore, aliveRemedy{"not verified: read the backups.*repeat this command", restoreStore}),
 }
 
 // realLoss is a row in which Enter and "yes" must be enough.
-func realLoss(name string, cause func(*testing.T, *aliveSwarm)) aliveRow {
+func realLoss(name string, cause func(*testing.T, *aliveSwarm), remedies ...aliveRemedy) aliveRow {
 	return aliveRow{
-		name: name, data: 2, starts: []int{2}, cause: cause,
+		name: name, data: 2, starts: []int{2}, cause: cause, remedies: remedies,
 		wants:   []string{"m3 cannot reach m1 and m2"},
 		forbids: []string{quorumEvidence, "--fenced", "Host:", " runs?, but"},
 	}
@@ -136,6 +137,13 @@ func loseMajorityAndStore(t *testing.T, s *aliveSwarm) {
 	s.blockStore(t, 2)
 	s.switchOff(t, 0, 1)
 	awaitIsolation(t, s)
+}
+
+// restoreStore follows a run that has brought the swarm back, but could not verify the data.
+func restoreStore(t *testing.T, s *aliveSwarm, last typed) []typed {
+	s.hosts[2].follow(t, "docker secret inspect newest")
+	s.hosts[2].must(t, "iptables", "-F", "OUTPUT")
+	return []typed{{last.slot, regexp.MustCompile(`swarmdr recover run --confirm \w+( --manager \S+)*`).FindString(s.screens)}}
 }
 
 func loseMajorityAfterHealing(t *testing.T, s *aliveSwarm) {

@@ -11,7 +11,7 @@ import (
 var triedRemedyRows = []aliveRow{
 	{
 		name: "left by force", data: 1, starts: []int{1, 0}, cause: leaveAndJoin, check: wantNoFinding,
-		wants:   []string{"m2 has joined again, and the old entry", "Possibly the data of replicated", "The services are back: 3 of 3"},
+		wants:   []string{"m2 has joined again, and the old entry", "Possibly the data of global and replicated", "The services are back: 3 of 3"},
 		forbids: []string{"Start m2", "m2 is unreachable", "The data of", "DATA FROM BACKUPS", "services release", "volume restore replicated"},
 	},
 	{
@@ -64,7 +64,8 @@ func restoreNotes(t *testing.T, s *aliveSwarm, last typed) []typed {
 // failToForceNewCluster relies on autolock, with which that command fails.
 func failToForceNewCluster(t *testing.T, s *aliveSwarm) {
 	s.switchOff(t, 1, 2)
-	s.hosts[0].follow(t, "! docker swarm init --force-new-cluster --advertise-addr "+s.address(0))
+	s.hosts[0].await(t, "the command fails after dockerd has stopped its manager, which can time out",
+		"! docker swarm init --force-new-cluster --advertise-addr "+s.address(0)+" 2>error && cat error && ! grep 'deadline exceeded' error")
 	if first := regexp.MustCompile(`\$ .*`).FindString(s.seeStatus(t, 0, "Fix")); first != "$ swarmdr recover plan" {
 		t.Errorf("the first command of status is %q", first)
 	}
