@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -92,6 +93,15 @@ func (r *run) takesDefaultPolicy(ctx context.Context, p workload.Policy) bool {
 
 // namesData reports whether the flags say what to back up. The default would allow more than the paths that they name.
 func (r *run) namesData() bool { return r.Answers.Volumes != "" || len(r.Answers.BindPaths) > 0 }
+
+// warnOfDroppedPaths is for the remedies that name only the path that is missing.
+func (r *run) warnOfDroppedPaths() {
+	for _, path := range r.host.Config.Volumes.BindPaths {
+		if !slices.ContainsFunc(r.plan.Config.Volumes.BindPaths, func(dir string) bool { return volumes.IsWithin(path, filepath.Clean(dir)) }) {
+			r.warnf("volumes.bind_paths no longer has %s, because --bind-path replaces that list. To keep the path, name it with a further --bind-path", path)
+		}
+	}
+}
 
 // chooseVolumes shows what the policy for all data covers, if that is chosen, in effect, or on offer.
 func (r *run) chooseVolumes(ctx context.Context, swarm workload.Swarm) error {

@@ -180,6 +180,7 @@ func (r *run) makePlan(ctx context.Context) (err error) {
 	if err != nil {
 		return host.UsageError{Err: err}
 	}
+	r.warnOfDroppedPaths()
 	if r.NoAgent && !r.manager.IsWorker && !r.host.HasAgentSocket() {
 		r.plan.Files = append(r.plan.Files, r.cronFiles()...)
 	}

@@ -122,6 +122,10 @@ func TestBindPathEndsTheDefaultPolicy(t *testing.T) {
 	if v := m.host().Config.Volumes; m.policy.Volumes != "" || v.TaskBinds || !slices.Equal(v.BindPaths, o.Answers.BindPaths) {
 		t.Errorf("got the policy %q and the settings %+v", m.policy.Volumes, v)
 	}
+	result := m.mustSetUp(Options{Answers: Answers{BindPaths: []string{"/srv/other"}}})
+	if !strings.Contains(strings.Join(result.Warnings, "\n"), "no longer has /srv/app") {
+		t.Errorf("no warning names the dropped path: %q", result.Warnings)
+	}
 }
 
 func TestFurtherManagerKeepsThePolicy(t *testing.T) {
