@@ -194,7 +194,7 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 	c := Cause{Reason: fmt.Sprintf("The path %s does not exist on %s", path, host)}
 	if home := m.onlyNode(homes); home != nil && !s.matches(home) {
 		c.Reason += ". Its data is on " + home.Name() + ", which its constraints exclude"
-		c.Remedy = m.followOrReturn(s, home, host)
+		c.Remedy = m.followOrReturn(s, home, host, path)
 		return c
 	} else if home != nil && home.ID != failed.NodeID { // Swarm tries each node that it may use
 		host = home.Name()
@@ -216,13 +216,15 @@ func (m *Model) missingPath(s *service, homes []string) Cause {
 }
 
 // followOrReturn is for a service that was pinned to a host without its data.
-func (m *Model) followOrReturn(s *service, home *node, host string) remedy.Remedy {
+func (m *Model) followOrReturn(s *service, home *node, host, path string) remedy.Remedy {
 	steps := m.ReturnSteps(s.Name, home.ID)
 	if m.Decide(s.Service).Action == BackUp && home.Ready {
 		restore := m.LocalRestore(s.Name)
 		restore.From = home.Name()
 		restore.On = host
-		steps = steps.Say("To take its newest data to %s instead, run %s", host, remedy.Cmd("swarmdr volume backup", s.Name)).Then(restore.Command())
+		allow := remedy.Cmd("swarmdr setup --bind-path", path).On(host) // no task has mounted the path there
+		steps = steps.Say("To take its newest data to %s instead, run %s", host, allow).
+			Say("Then run %s", remedy.Cmd("swarmdr volume backup", s.Name)).Then(restore.Command())
 	}
 	return steps.Say("Do not create an empty directory on %s, because the service would start without its data", host)
 }

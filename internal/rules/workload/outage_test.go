@@ -156,8 +156,8 @@ func TestCauseOf(t *testing.T) {
 		"pinned to a node without the path": {rejectLoop, func(s *Swarm) {
 			s.Services[0].Constraints = []string{"node.hostname==w2"}
 			rejectPath(s, "n2")
-		}, "--constraint-add node.hostname==w1 db`. To take its newest data to w2 instead, run `swarmdr volume backup db`, and then " +
-			"`swarmdr volume restore db --from w1 --on w2 --keep-old", "mount that"},
+		}, "--constraint-add node.hostname==w1 db`. To take its newest data to w2 instead, run `swarmdr setup --bind-path /srv/db` on w2. " +
+			"Then run `swarmdr volume backup db`, and then `swarmdr volume restore db --from w1 --on w2 --keep-old", "mount that"},
 		"forgotten task": {pending, func(s *Swarm) { s.Tasks[len(s.Tasks)-1].NodeID = "" }, "`docker service update --force db`", ""},
 
 		"recent update":          {crashLoop, func(s *Swarm) { update(s, time.Hour) }, rollback, "restore"},
