@@ -84,10 +84,16 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 	p.EndAgent("m3", syscall.SIGTERM)
 	p.Check(p.Lab.Partition("m3"))
 	p.Lost["m3"] = true
-	_, err := p.Client("m3").SwarmInit(t.Context(), client.SwarmInitOptions{
-		ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: p.Node("m3").Address.String(),
+	p.WaitFor("m3 forces a cluster", func() bool {
+		_, err := p.Client("m3").SwarmInit(t.Context(), client.SwarmInitOptions{
+			ForceNewCluster: true, ListenAddr: "0.0.0.0:2377", AdvertiseAddr: p.Node("m3").Address.String(),
+		})
+		if err != nil && strings.Contains(err.Error(), "deadline exceeded") {
+			p.Stop("m3")
+			p.Start("m3")
+		}
+		return err == nil
 	})
-	p.Check(err)
 	p.StartAgent("m3")
 	p.AwaitDone("m1", membership.Remove)
 	own := p.Secrets("m3", "own", 1)

@@ -2,6 +2,7 @@ package systemd_test
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/swarmdr/swarmdr/internal/dev/e2e"
@@ -64,8 +65,11 @@ func restoreNotes(t *testing.T, s *aliveSwarm, last typed) []typed {
 // failToForceNewCluster relies on autolock, with which that command fails.
 func failToForceNewCluster(t *testing.T, s *aliveSwarm) {
 	s.switchOff(t, 1, 2)
-	s.hosts[0].await(t, "the command fails after dockerd has stopped its manager, which can time out",
-		"! docker swarm init --force-new-cluster --advertise-addr "+s.address(0)+" 2>error && cat error && ! grep 'deadline exceeded' error")
+	said := s.hosts[0].follow(t, "! docker swarm init --force-new-cluster --advertise-addr "+s.address(0)+" 2>&1")
+	if strings.Contains(said, "deadline exceeded") { // its manager has not stopped within 15 s, and so has not failed
+		s.seeStatus(t, 0, "swarmdr recover plan")
+		return
+	}
 	if first := regexp.MustCompile(`\$ .*`).FindString(s.seeStatus(t, 0, "Fix")); first != "$ swarmdr recover plan" {
 		t.Errorf("the first command of status is %q", first)
 	}

@@ -26,6 +26,7 @@ var labelLost = everydayRow{
 
 const newHostname = "ip-10-0-0-4"
 
+// nodeRenamed also strands the databases of earlier rows.
 var nodeRenamed = everydayRow{
 	name: "20 node renamed", alarm: "shop_db",
 	cause: func(t *testing.T, s *everydaySwarm) {
@@ -33,7 +34,7 @@ var nodeRenamed = everydayRow{
 		s.names[w1] = newHostname
 		s.hosts[m1].await(t, "the swarm has the new name", "docker node ls | grep "+newHostname)
 	},
-	first: content{names: []string{"shop_db", `node\.hostname ?== ?w1`, newHostname, "docker service update"}},
+	first: content{names: []string{"(ledger|shop_db) has no running task", `node\.hostname ?== ?w1`, newHostname, "docker service update"}},
 }
 
 // directoryMissing has a disk that is not in /etc/fstab.

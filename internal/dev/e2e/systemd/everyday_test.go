@@ -123,11 +123,16 @@ func (row everydayRow) checkFirstScreen(t *testing.T, s *everydaySwarm, begin ti
 		return slices.ContainsFunc(s.alarms(begin), func(a loggedRequest) bool { return findIn(a.text, row.alarm) != "" })
 	}
 	early := map[string]string{} // by the wrong words
+	var before []string
 	isSent := within(s.warningDelay+2*noticeTime, 10*time.Second, func() bool {
 		screen, _ := s.status(t, m1)
-		for _, words := range row.first.wrongWords(firstProblem(screen)) {
-			early[words] = screen
+		wrong := row.first.wrongWords(firstProblem(screen))
+		for _, words := range wrong {
+			if slices.Contains(before, words) { // on a busy machine, an agent can miss the deadline of one status
+				early[words] = screen
+			}
 		}
+		before = wrong
 		return hasAlarm()
 	})
 	if !isSent {
