@@ -8,12 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/labtest"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/docker/lab"
 )
-
-const lastRelease = "8909fc07"
 
 // restics are the oldest version, which Debian has, and the one that swarmdr advises.
 var restics = []struct{ name, path string }{
@@ -21,30 +18,20 @@ var restics = []struct{ name, path string }{
 	{"current", cmp.Or(os.Getenv("SWARMDR_SERVERS"), "/var/cache/swarmdr/servers") + "/restic"},
 }
 
-// BenchmarkUnchangedServices backs up services that have not changed, each with a volume of 200 kB. It pairs 20 of them
-// with one plain restic, and 50 with the last release. 150 show how the time grows.
+// BenchmarkUnchangedServices backs up services that have not changed, each with a volume of 200 kB. It pairs them
+// with one plain restic.
 func BenchmarkUnchangedServices(b *testing.B) {
 	v := newManyBench(b)
 	count := 0
-	for _, step := range []struct {
-		services int
-		peer     func(restic string) string
-	}{
-		{20, func(restic string) string { return v.plainRestic(restic, `"$data"/../../v*/_data`) }},
-		{50, func(restic string) string { return v.backupBy(labtest.BuildRelease(b, lastRelease), restic) }},
-		{150, nil},
-	} {
-		for ; count < step.services; count++ {
+	for _, services := range []int{20, 50, 150} {
+		for ; count < services; count++ {
 			v.sh(fmt.Sprintf(`s=v%d; docker volume create $s; head -c 200000 /dev/urandom >"$data"/../../$s/_data/rows
 				docker service create --detach --no-resolve-image --stop-signal KILL --name $s --mount src=$s,dst=/data %s`, count, lab.TaskImage))
 		}
 		v.sh(`while docker service ls | grep -q ' 0/1 '; do sleep 1; done`)
 		for _, restic := range restics {
-			scripts := []string{v.backupBy("swarmdr", restic.path)}
-			if step.peer != nil {
-				scripts = append(scripts, step.peer(restic.path))
-			}
-			b.Run(fmt.Sprint(step.services, "/", restic.name), func(b *testing.B) { v.in(b).repeatUnchanged(scripts...) })
+			own, plain := v.backupBy(restic.path), v.plainRestic(fmt.Sprint(restic.name, services), restic.path, `"$data"/../../v*/_data`)
+			b.Run(fmt.Sprint(services, "/", restic.name), func(b *testing.B) { v.in(b).repeatUnchanged(own, plain) })
 		}
 	}
 }
@@ -55,7 +42,7 @@ func BenchmarkUnchangedFiles(b *testing.B) {
 	v.sh(`docker service create --quiet --no-resolve-image --name files --mount src=files,dst=/data ` + lab.TaskImage)
 	v.writeSmallFiles()
 	for _, restic := range restics {
-		own, plain := v.backupBy("swarmdr", restic.path), v.plainRestic(restic.path, `"$data"`)
+		own, plain := v.backupBy(restic.path), v.plainRestic(restic.name, restic.path, `"$data"`)
 		b.Run(restic.name, func(b *testing.B) { v.in(b).repeatUnchanged(own, plain) })
 	}
 }
@@ -73,22 +60,22 @@ func newManyBench(b *testing.B) *volumeBench {
 	return v
 }
 
-// backupBy returns a script that backs up all services. Each program and each restic has its own state and store.
-func (v *volumeBench) backupBy(program, restic string) string {
-	name := strings.ReplaceAll(program+"-"+restic, "/", "-")
+// backupBy returns a script that backs up all services. Each restic has its own state and store.
+func (v *volumeBench) backupBy(restic string) string {
+	name := strings.ReplaceAll("swarmdr"+restic, "/", "-")
 	v.sh(fmt.Sprintf(`mkdir -p ./%[1]s/store; sed "s|^state_dir: .*|state_dir: $PWD/%[1]s/state|; s|$PWD/store|$PWD/%[1]s/store|" "$SWARMDR_CONFIG" >./%[1]s/config.yaml
 		echo 'volumes: {restic: %[2]s}' >>./%[1]s/config.yaml`, name, restic))
-	return fmt.Sprintf(`%s volume backup --config "$PWD"/%s/config.yaml >log 2>&1 || { cat log >&2; exit 1; }`, program, name)
+	return fmt.Sprintf(`swarmdr volume backup --config "$PWD"/%s/config.yaml >log 2>&1 || { cat log >&2; exit 1; }`, name)
 }
 
 // plainRestic returns a script that backs up paths with one run of restic.
-func (v *volumeBench) plainRestic(restic, paths string) string {
-	command := restic + " --quiet --repo plain-" + strings.ReplaceAll(restic, "/", "-")
+func (v *volumeBench) plainRestic(name, restic, paths string) string {
+	command := restic + " --quiet --repo plain-" + name
 	v.sh(command + " init")
 	return command + " backup " + paths
 }
 
-// repeatUnchanged runs each script once, and then measures them in turn. The second one, if any, is the peer.
+// repeatUnchanged runs each script once, and then measures them in turn. The second one is the peer.
 func (v *volumeBench) repeatUnchanged(scripts ...string) {
 	b := v.B
 	for _, script := range scripts {
@@ -106,7 +93,5 @@ func (v *volumeBench) repeatUnchanged(scripts ...string) {
 		b.ReportMetric(c.wall.Seconds()/float64(b.N), prefix+"s")
 		b.ReportMetric(c.cpu.Seconds()/float64(b.N), prefix+"cpu-s")
 	}
-	if len(costs) > 1 {
-		costs[1].report(b, costs[0], "of-peer")
-	}
+	costs[1].report(b, costs[0], "of-peer")
 }

@@ -20,10 +20,9 @@ import (
 
 const smallServices = 50
 
-// BenchmarkRecoverServices recovers one server with 50 services, each with an image and a volume of its own. It pairs this
-// tree with the last release, and with a recovery that also has a volume of 5 GB.
+// BenchmarkRecoverServices recovers one server with 50 services, each with an image and a volume of its own. It pairs that
+// with one plain restic for the volumes alone, and with a recovery that also has a volume of 5 GB.
 func BenchmarkRecoverServices(b *testing.B) {
-	release := labtest.BuildRelease(b, lastRelease)
 	v := newServicesBench(b)
 	small := v.backUpAll()
 	measure := func(name string, recoveries func(v *volumeBench, sums map[string]float64)) {
@@ -39,17 +38,18 @@ func BenchmarkRecoverServices(b *testing.B) {
 	}
 	for _, restic := range slices.Backward(restics) {
 		v.sh(`sed -i '/^volumes:/d' "$SWARMDR_CONFIG"; echo 'volumes: {restic: ` + restic.path + `}' >>"$SWARMDR_CONFIG"`)
+		v.sh(v.plainRestic(restic.name, restic.path, `"$data"/../../s*/_data`))
 		measure(restic.name, func(v *volumeBench, sums map[string]float64) {
-			// The release would open the fast key whenever the directory lists it first.
-			v.sh(`mv store/volume-data/*/*/*/keys/ffff* .`)
-			v.recoverServices(sums, "release-", release, small)
-			v.sh(`mv ffff* store/volume-data/*/*/*/keys`)
-			v.recoverServices(sums, "", "swarmdr", small)
+			v.sh(`rm -rf restored; sync`)
+			begin := time.Now()
+			v.sh(restic.path + " --quiet --repo plain-" + restic.name + " restore latest --verify --target restored; sync")
+			sums["peer-s"] += time.Since(begin).Seconds()
+			v.recoverServices(sums, small)
 		})
 	}
 	measure("5GB", func(v *volumeBench, sums map[string]float64) {
 		v.sh(`test -e "$data"/film || head -c 5000000000 /dev/urandom >"$data"/film`)
-		v.recoverServices(sums, "", "swarmdr", v.backUpAll())
+		v.recoverServices(sums, v.backUpAll())
 		v.sh(`test $(stat -c %s "$data"/film) = 5000000000`)
 	})
 }
@@ -87,22 +87,22 @@ func (v *volumeBench) backUpAll() string {
 }
 
 // recoverServices empties the server, recovers it, and adds the measurements to sums.
-func (v *volumeBench) recoverServices(sums map[string]float64, prefix, program, flags string) {
+func (v *volumeBench) recoverServices(sums map[string]float64, flags string) {
 	v.sh(`docker swarm leave --force; until docker ps -aq | xargs -r docker rm -f 2>/dev/null; do sleep 1; done
 		docker volume rm $(docker volume ls -q); docker rmi $(docker images -q '127.0.0.1/*'); rm -f "$state"/recover.json; sync`)
 	var plan struct{ Token string }
-	require.NoError(v.B, json.Unmarshal(v.sh(program+" recover plan -o json"+flags), &plan))
+	require.NoError(v.B, json.Unmarshal(v.sh("swarmdr recover plan -o json"+flags), &plan))
 	var screen strings.Builder
-	run := v.command("exec " + program + " recover run --confirm " + plan.Token + flags + " 2>&1")
+	run := v.command("exec swarmdr recover run --confirm " + plan.Token + flags + " 2>&1")
 	run.Stdout = &screen
 	begin := time.Now()
 	require.NoError(v.B, run.Start())
 	peakMiB, err := watchTree(run.Process.Pid, run.Wait)
-	sums[prefix+"run-s"] += time.Since(begin).Seconds()
+	sums["run-s"] += time.Since(begin).Seconds()
 	v.Log(screen.String())
 	require.NoError(v.B, err)
-	sums[prefix+"peak-MiB"] += peakMiB
-	sums[prefix+"lines"] += float64(strings.Count(screen.String(), "\n"))
+	sums["peak-MiB"] += peakMiB
+	sums["lines"] += float64(strings.Count(screen.String(), "\n"))
 
 	v.sh(`cksum "$data"/../../s*/_data/rows | cmp - sums`)
 	starts := strings.Fields(string(v.sh(`docker inspect -f '{{.State.StartedAt}}' $(docker ps -q -f 'name=^s[0-9]') | sort`)))
@@ -112,7 +112,7 @@ func (v *volumeBench) recoverServices(sums map[string]float64, prefix, program, 
 	for unit, text := range map[string]string{"first-s": starts[0], "last-s": starts[smallServices-1]} {
 		at, err := time.Parse(time.RFC3339Nano, text)
 		require.NoError(v.B, err)
-		sums[prefix+unit] += at.Sub(begin).Seconds()
+		sums[unit] += at.Sub(begin).Seconds()
 	}
 }
 
