@@ -94,8 +94,8 @@ func (w *worker) hasRecentRestore() bool {
 	return err == nil && time.Since(info.ModTime()) < 24*time.Hour
 }
 
-// removePrefetched removes what an interrupted restore has downloaded beside the mounts of a backup. It leaves the mounts that
-// are locked.
+// removePrefetched removes what an interrupted restore has downloaded beside the mounts of a backup. It does nothing while a
+// restore runs on this host, because that may have another name for the same directory.
 func (b *backup) removePrefetched(ctx context.Context) {
 	for _, m := range b.Mounts {
 		l, err := b.locate(ctx, m)
@@ -110,7 +110,7 @@ func (b *backup) removePrefetched(ctx context.Context) {
 }
 
 func (rs *restorer) removePrefetched(t target) error {
-	lock, err := tryLock(statePath(rs.Host, mountLock(t.Data)), durable.Lock)
+	lock, err := tryLock(statePath(rs.Host, restoreLock), durable.Lock)
 	if err != nil {
 		return err
 	}

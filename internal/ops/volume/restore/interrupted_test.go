@@ -14,6 +14,7 @@ import (
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/sys/datadir"
+	"github.com/swarmdr/swarmdr/internal/sys/durable"
 )
 
 func TestDisturbedRestores(t *testing.T) {
@@ -62,7 +63,14 @@ func testLeftDownload(w *world) {
 	require.NoError(w, err)
 
 	yesterday := time.Now().Add(-25 * time.Hour)
-	require.NoError(w, os.Chtimes(w.Nodes["n1"].Host.Config.StateDir+"/volume-restores.json", yesterday, yesterday))
+	state := w.Nodes["n1"].Host.Config.StateDir
+	require.NoError(w, os.Chtimes(state+"/volume-restores.json", yesterday, yesterday))
+	otherRestore, err := durable.LockShared(w.Context(), state+"/volume.lock")
+	require.NoError(w, err)
+	w.BackUp("")
+	_, err = os.Stat(dir + datadir.StagingName)
+	require.NoError(w, errors.Join(err, otherRestore.Close()))
+
 	w.BackUp("")
 	if _, err := os.Stat(dir + datadir.StagingName); !errors.Is(err, os.ErrNotExist) {
 		w.Errorf("the download is left: %v", err)
