@@ -97,10 +97,11 @@ func (r *manualRestore) targetOf(s *inventory.Service, home workload.Home) (work
 	return workload.Node{}, fmt.Errorf("its data was on %s, and %w", home.Hostname, ErrNoNode)
 }
 
-// checkConstraints refuses a node that the operator has named, if the service could not start on its data there.
+// checkConstraints refuses a node that the operator has named, if a running service could not start on its data there.
+// One that is down loses nothing, and the runbook replace-host changes its constraints only after the restore.
 func (r *manualRestore) checkConstraints(s *inventory.Service, n workload.Node) error {
-	startsTasks := r.IntoVolume == "" && !isNeverHeld(s) && (s.Global || s.Replicas > 0)
-	if r.On == "" || !startsTasks || r.model().MayRun(s.Service, n.ID) {
+	stopsTasks := r.IntoVolume == "" && !isNeverHeld(s) && r.model().HasRunningTask(s.Name)
+	if r.On == "" || !stopsTasks || r.model().MayRun(s.Service, n.ID) {
 		return nil
 	}
 	return host.Usagef("--on %s: the constraints of service %s exclude that node. Change them first with `docker service update`, or name another node", r.On, s.Name)
