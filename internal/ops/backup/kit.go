@@ -31,7 +31,7 @@ func followKey(ctx context.Context, h *host.Host) {
 
 // updateKit only warns: a snapshot is worth having even if the kit cannot use it yet.
 func updateKit(ctx context.Context, h *host.Host) {
-	state, err := kitsync.Sync(ctx, h, kitsync.Options{IsRoutine: true})
+	state, err := kitsync.Sync(ctx, h, kitsync.Options{})
 	switch {
 	case err != nil:
 		warner(h)("the records of the recovery kit are not up to date: " + err.Error())
