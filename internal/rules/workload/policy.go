@@ -349,11 +349,14 @@ func isFilePattern(pattern string) bool {
 	return true
 }
 
-// validPatterns reads the patterns that only an earlier release has accepted. "./name" means "/name", and the others are dropped.
+// validPatterns reads the patterns that only an earlier release has accepted. "./name" means "/name". One with ".." is dropped.
 func validPatterns(stored []string) (valid []string) {
 	for _, pattern := range stored {
 		if strings.HasPrefix(pattern, "./") {
 			pattern = pattern[len("."):]
+		}
+		if !isFilePattern(pattern) && !slices.Contains(strings.Split(pattern, "/"), "..") {
+			pattern = path.Clean(pattern)
 		}
 		if isFilePattern(pattern) {
 			valid = append(valid, pattern)

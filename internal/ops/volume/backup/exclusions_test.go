@@ -60,7 +60,7 @@ func excluding(pattern string) map[string]string {
 func TestAmbiguousPatternLeavesOutOnlyWhatItSays(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "n1")
-	patterns := []string{"./cache", "acme//cache", "other/../cache", "cache/.", "acme[/]cache"}
+	patterns := []string{"./cache", "acme//tmp", "other/../cache", "logs/.", "acme[/]cache"}
 	for _, pattern := range patterns {
 		w.WantError(new(workload.Policy).AddExclusion("files:"+pattern), "is not a valid pattern")
 		w.State.Policy.Exclude = append(w.State.Policy.Exclude, "files:"+pattern)
@@ -68,7 +68,7 @@ func TestAmbiguousPatternLeavesOutOnlyWhatItSays(t *testing.T) {
 	w.Deploy("app", excluding(""), volumetest.VolumeAt("uploads", "/up"))
 	wanted := files{"acme/cache/invoice": "2"}
 	w.Write(w.Uploads(), wanted)
-	w.Write(w.Uploads(), files{"cache/page": "1"})
+	w.Write(w.Uploads(), files{"cache/page": "1", "acme/tmp/upload": "3", "logs/today": "4"})
 	if recorded := w.BackUp("")[0].Backup.Parts[0].Files; recorded != 1 {
 		t.Errorf("the record has %d files", recorded)
 	}
