@@ -37,7 +37,7 @@ var ErrNotGranted = errors.New("the operation does not need that")
 var (
 	// ownRepository splits what follows HostPrefix into the KeyID, the generation and the rest.
 	ownRepository = regexp.MustCompile(`^([0-9a-f]{16})([0-9a-f]{0,8})(/.*)$`)
-	isObject      = regexp.MustCompile(`^/(config|config\.damaged|(data/[0-9a-f]{2}|index|keys|locks|snapshots)/[0-9a-f]{64})$`).MatchString
+	isObject      = regexp.MustCompile(`^/(config|config\.damaged|config\.unrepaired|(data/[0-9a-f]{2}|index|keys|locks|snapshots)/[0-9a-f]{64})$`).MatchString
 	isListable    = regexp.MustCompile(`^/(config|config\.damaged|(data|index|keys|locks|snapshots)/[0-9a-f/]*)?$`).MatchString
 )
 

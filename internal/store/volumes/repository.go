@@ -25,6 +25,8 @@ import (
 const (
 	configObject  = "/config"
 	damagedMarker = configObject + ".damaged"
+	// failedRepairMarker stands beside the damagedMarker, because that cannot be replaced in one step.
+	failedRepairMarker = configObject + ".unrepaired"
 )
 
 // HostPrefix returns the only part of a store that a host writes to.
@@ -79,19 +81,35 @@ func MarkDamaged(ctx context.Context, s snapshot.Store, repository string, cause
 	if errors.Is(cause, restic.ErrIndexDamaged) {
 		text += indexDamageLine
 	}
-	err := s.Put(ctx, repository+damagedMarker, func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
+	return putMarker(ctx, s, repository+damagedMarker, text)
+}
+
+// MarkUnrepaired ends the advice to repair a repository that is marked as damaged.
+func MarkUnrepaired(ctx context.Context, s snapshot.Store, repository string, cause error) error {
+	return putMarker(ctx, s, repository+failedRepairMarker, fmt.Sprintln(cause))
+}
+
+func putMarker(ctx context.Context, s snapshot.Store, name, text string) error {
+	err := s.Put(ctx, name, func(w io.Writer) error { _, err := io.WriteString(w, text); return err })
 	if err != nil && !errors.Is(err, snapshot.ErrExist) {
 		return storeio.Error(s, err)
 	}
 	return nil
 }
 
-// Unmark undoes MarkDamaged. A bucket that has locked the marker keeps it as a hidden version.
+// Unmark removes the markers of a repaired repository. A bucket that has locked one keeps it as a hidden version.
 func Unmark(ctx context.Context, s snapshot.Store, repository string) error {
+	remove := s.Delete
 	if bucket, isBucket := s.(*s3.Store); isBucket {
-		return bucket.Raw().Delete(ctx, repository+damagedMarker)
+		remove = bucket.Raw().Delete
 	}
-	return s.Delete(ctx, repository+damagedMarker)
+	markers, err := list(ctx, s, repository+configObject)
+	for _, name := range []string{repository + failedRepairMarker, repository + damagedMarker} {
+		if _, exists := markers[name]; exists && err == nil {
+			err = remove(ctx, name)
+		}
+	}
+	return err
 }
 
 // Predecessor returns the damaged repository that this one has replaced, or "".
@@ -116,7 +134,7 @@ func isRepairable(ctx context.Context, s snapshot.Store, repository string) bool
 	top, _ := list(ctx, s, repository+configObject) // errors only change the advice
 	cause, _ := storeio.Get(ctx, s, repository+damagedMarker, maxObject)
 	isIndex := strings.HasSuffix(string(cause), indexDamageLine) || restic.IsLegacyIndexError(string(cause))
-	return top[repository+configObject] > 0 && isIndex
+	return top[repository+configObject] > 0 && isIndex && top[repository+failedRepairMarker] == 0
 }
 
 // list returns the sizes of the objects by name.
@@ -212,6 +230,7 @@ func DeleteRepository(ctx context.Context, b *Backup) error {
 		return err
 	}
 	delete(names, b.Repository+damagedMarker)
+	delete(names, b.Repository+failedRepairMarker) // a bucket may have locked it
 	return forEachObject(ctx, names, func(ctx context.Context, name string) error {
 		if err := b.Store.Delete(ctx, name); err != nil {
 			return storeio.Error(b.Store, err)

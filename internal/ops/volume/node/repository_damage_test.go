@@ -111,3 +111,16 @@ func TestRepairFromVersions(t *testing.T) {
 		})
 	}
 }
+
+// A kill must find the marker in place at any time.
+func TestFailedRepairKeepsTheMarker(t *testing.T) {
+	l := newHistoryRig(newRig(t, 1))
+	l.spoil("rm " + oldestPack)
+	l.wantDamage()
+	l.backUpRows("in the next repository")
+	l.spoil("echo first >config.damaged")
+	if result := l.must(node.Request{Op: node.Repair}); len(result.Damage) != 1 {
+		t.Errorf("the repair gives %+v", result)
+	}
+	l.spoil("grep -x first config.damaged && test -s config.unrepaired")
+}

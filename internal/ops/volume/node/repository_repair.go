@@ -41,13 +41,13 @@ func (mt *maintainer) repairRepository(ctx context.Context, r *repository) error
 	if damage != nil && !errors.Is(damage, restic.ErrDamaged) {
 		return damage
 	}
+	if damage != nil {
+		mt.result.Damage = append(mt.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), errBeyondRepair))
+		return volumes.MarkUnrepaired(ctx, r.store, r.Path, errBeyondRepair)
+	}
 	if err := volumes.Unmark(ctx, r.store, r.Path); err != nil {
 		return err
 	}
-	if damage == nil {
-		mt.step("%s is repaired", r.Path)
-		return nil
-	}
-	mt.result.Damage = append(mt.result.Damage, fmt.Sprintf("%s in %s: %v", r.Path, r.store.URL(), errBeyondRepair))
-	return volumes.MarkDamaged(ctx, r.store, r.Path, errBeyondRepair) // with this cause, the repair is no longer advised
+	mt.step("%s is repaired", r.Path)
+	return nil
 }
