@@ -63,7 +63,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 		p.Runs.Failures = all
 		r.noteAcceptedMoves(&p.Runs, jobs)
-		p.Runs.AcceptMounts(r.accepts)
+		p.Runs.AcceptMounts(func(note workload.OpenMount) bool { return r.accepts(note, surveys[note.NodeID]) })
 		p.Runs.Servers = r.Inventory.Model.ServingTasks()
 		r.CountRecords(&p.Runs, backupsByStore(jobs))
 		if len(jobs)+len(r.ToRemove) > 0 {
@@ -90,10 +90,11 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	return err
 }
 
-// accepts reports whether the operator has named the service of an open mount.
-func (r *backupRun) accepts(note workload.OpenMount) bool {
+// accepts reports whether the operator has named the service of an open mount, and its node has answered.
+// The survey is nil for a node that was removed.
+func (r *backupRun) accepts(note workload.OpenMount, v *survey) bool {
 	s := r.Inventory.Service(note.Service)
-	return r.Accept && s != nil && r.isNamed(s.Service)
+	return r.Accept && s != nil && r.isNamed(s.Service) && (v == nil || v.err == nil)
 }
 
 func (j *job) describeFailure(err error) workload.Failure {

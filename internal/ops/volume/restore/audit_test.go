@@ -88,7 +88,14 @@ func testAcceptedMount(w *world) {
 		w.Errorf("the mount is compared with %s, want %s", got, good)
 	}
 
-	_, err := w.TryBackUp(volumebackup.Options{Services: []string{"app"}, Accept: true})
+	accept := volumebackup.Options{Services: []string{"app"}, Accept: true}
+	w.Refuses = func([]byte) bool { return true }
+	_, err := w.TryBackUp(accept)
+	w.WantError(err, "the connection is lost")
+	w.Refuses = nil
+	wantState(w, finish(), workload.MountOpen)
+
+	_, err = w.TryBackUp(accept)
 	require.NoError(w, err)
 	if problems := finish(); len(problems) > 0 {
 		w.Errorf("got the problems %+v", problems)
