@@ -55,10 +55,10 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 	return a.Report(mounts), noteAudit(ctx, s, a, mounts)
 }
 
-// lacksPlannedRecord reports whether a service has no record left, so that the audit would owe it nothing.
+// lacksPlannedRecord reports whether the audit would overlook a backup that the plan has seen.
 func lacksPlannedRecord(inv *inventory.Inventory, p *recovery.Plan) bool {
 	return p.Services != nil && slices.ContainsFunc(p.Services.Restores, func(b recovery.DataBackup) bool {
-		return b.Name != "" && inv.Service(b.Service) != nil && len(inv.NewestGood(b.Service)) == 0
+		return b.Name != "" && inv.Service(b.Service) != nil && inv.Record(b.Name) == nil
 	})
 }
 
