@@ -43,23 +43,18 @@ func describeRemoval(ctx context.Context, client *engine.Client, nodeID string) 
 	if err != nil {
 		return r, err
 	}
+	hostnames := map[string]string{}
+	for _, n := range nodes {
+		hostnames[n.NodeID] = cmp.Or(n.Hostname, n.NodeID)
+	}
 	for _, n := range nodes {
 		if n.Labels[successor.Label(nodeID)] != "" {
-			r.Successor = cmp.Or(n.Hostname, n.NodeID)
-			r.Restored = restoredOn(ctx, client, n.NodeID)
+			policy, _ := client.Policy(ctx) // without it, no data counts as stale
+			r.Successor = hostnames[n.NodeID]
+			r.Restored = replacement.FindRestored(policy.Runs.RestoredMounts, nodeID, n.NodeID, hostnames)
 			return r, nil
 		}
 	}
 	r.Constraints, err = client.ConstraintsOn(ctx, nodeID)
 	return r, err
-}
-
-func restoredOn(ctx context.Context, client *engine.Client, nodeID string) (all []replacement.RestoredData) {
-	policy, _ := client.Policy(ctx) // without it, no data counts as stale
-	for _, note := range policy.Runs.RestoredMounts {
-		if note.NodeID == nodeID {
-			all = append(all, replacement.RestoredData{Data: note.Data, At: note.At})
-		}
-	}
-	return all
 }

@@ -44,8 +44,8 @@ func FindLeftovers(ctx context.Context, h *host.Host, known standing.Known) Left
 	policy := workload.Policy{Exclude: cmp.Or(known.Listing, &replacement.Listing{}).Exclude}
 	for i, l := range data {
 		data[i].CurrentOn = backups.CurrentOn(l.Data)
-		if errors.Is(storeErr, errNoKeys) && known.Verdict.SuccessorHas(l.Data) {
-			data[i].CurrentOn = known.Verdict.Successor
+		if errors.Is(storeErr, errNoKeys) {
+			data[i].CurrentOn = known.Verdict.RestoredOn(l.Data)
 		}
 		data[i].IsExcluded = l.LastBackup.IsZero() && (l.IsExcluded || excludesLeftover(policy, l))
 	}

@@ -30,7 +30,7 @@ type Listing struct {
 type Removal struct {
 	// Successor is the host name of the node to which a recovery has given its place, or empty.
 	Successor string `json:"successor,omitempty"`
-	// Restored is the data that the successor has got. A worker without keys has no other evidence of that.
+	// Restored is the data that other nodes have got in its place. A worker without keys has no other evidence of that.
 	Restored []RestoredData `json:"restored,omitempty"`
 	// Constraints name the node's ID. Their keys are the names of services.
 	Constraints map[string][]string `json:"constraints,omitempty"`
@@ -39,7 +39,20 @@ type Removal struct {
 // RestoredData is data that a recovery has put on a node, or has verified there.
 type RestoredData struct {
 	workload.Data
-	At time.Time `json:"at"`
+	At       time.Time `json:"at"`
+	Hostname string    `json:"hostname"`
+}
+
+// FindRestored returns the data that the successor of a removed node has got, and the data that was restored from the
+// removed node's backups on any node, as for a service that may run anywhere. hostnames has the swarm's nodes by their IDs.
+func FindRestored(notes []workload.RestoredMount, removedID, successorID string, hostnames map[string]string) (all []RestoredData) {
+	for _, note := range notes {
+		hostname, isListed := hostnames[note.NodeID]
+		if isListed && (note.NodeID == successorID || note.From == removedID) {
+			all = append(all, RestoredData{Data: note.Data, At: note.At, Hostname: hostname})
+		}
+	}
+	return all
 }
 
 // Answer is what a manager of the same cluster ID knows about the host that asks, and about itself.

@@ -4,10 +4,10 @@ package replacement
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -42,9 +42,13 @@ type Verdict struct {
 // IsOnlyRemoved reports whether nothing is known to have taken the host's place.
 func (v *Verdict) IsOnlyRemoved() bool { return v.Recovered.IsZero() && v.Successor == "" }
 
-// SuccessorHas reports whether the successor has got some data since the host was lost.
-func (v *Verdict) SuccessorHas(d workload.Data) bool {
-	return slices.ContainsFunc(v.Restored, func(got RestoredData) bool { return got.Data == d && got.At.After(v.Lost) })
+// RestoredOn names the host that has got some data since this host was lost, or returns "".
+func (v *Verdict) RestoredOn(d workload.Data) (hostname string) {
+	if v.Lost.IsZero() { // the service may have returned to this host after the restore
+		return ""
+	}
+	got, _ := find.First(v.Restored, func(got RestoredData) bool { return got.Data == d && got.At.After(v.Lost) })
+	return got.Hostname
 }
 
 func (v *Verdict) isFinal() bool { return v != nil && !v.IsProvisional }

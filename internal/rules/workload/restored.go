@@ -22,6 +22,8 @@ type RestoredMount struct {
 	At   time.Time `json:"at"`
 	// Finished is the time of the restored backup. Releases up to 982b1626 have not noted it.
 	Finished time.Time `json:"finished,omitzero"`
+	// From is the ID of the node on which the same service had that data when it was backed up. Releases up to 103ffecc have not noted it.
+	From string `json:"from,omitempty"`
 	// Chosen is the name of that backup if the operator has typed the restore.
 	Chosen string `json:"chosen,omitempty"`
 	// FoundOn is the file system of such verified files.

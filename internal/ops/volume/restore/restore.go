@@ -96,6 +96,9 @@ func (r *restorer) noteRestored(ctx context.Context, steps []*Step) {
 			at := workload.Placed{Service: s.Service, NodeID: s.node.ID}
 			for _, c := range s.copiesOf(s.dataWhere(isPlaced)) {
 				note := workload.RestoredMount{Placed: at, Data: c.Data, At: now, Finished: c.Backup.Finished, Gaps: c.Gaps()}
+				if c.Backup.Service == s.Service {
+					note.From = c.Backup.NodeID
+				}
 				if r.isTyped {
 					note.Chosen = c.Backup.Name()
 				}
