@@ -97,7 +97,7 @@ func (r *run) namesData() bool { return r.Answers.Volumes != "" || len(r.Answers
 // warnOfDroppedPaths is for the remedies that name only the path that is missing.
 func (r *run) warnOfDroppedPaths() {
 	for _, path := range r.host.Config.Volumes.BindPaths {
-		if !slices.ContainsFunc(r.plan.Config.Volumes.BindPaths, func(dir string) bool { return volumes.IsWithin(path, filepath.Clean(dir)) }) {
+		if !slices.ContainsFunc(r.plan.Config.Volumes.BindPaths, func(dir string) bool { return volumes.IsWithin(filepath.Clean(path), filepath.Clean(dir)) }) {
 			r.warnf("volumes.bind_paths no longer has %s, because --bind-path replaces that list. To keep the path, name it with a further --bind-path", path)
 		}
 	}

@@ -126,6 +126,11 @@ func TestBindPathEndsTheDefaultPolicy(t *testing.T) {
 	if !strings.Contains(strings.Join(result.Warnings, "\n"), "no longer has /srv/app") {
 		t.Errorf("no warning names the dropped path: %q", result.Warnings)
 	}
+	m.mustSetUp(Options{Answers: Answers{BindPaths: []string{"/srv//other/"}}})
+	result = m.mustSetUp(Options{Answers: Answers{BindPaths: []string{"/srv/other"}}})
+	if strings.Contains(strings.Join(result.Warnings, "\n"), "no longer has") {
+		t.Errorf("another spelling of the path counts as dropped: %q", result.Warnings)
+	}
 }
 
 func TestFurtherManagerKeepsThePolicy(t *testing.T) {
