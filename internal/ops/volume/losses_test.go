@@ -95,6 +95,7 @@ func TestRepairOfIndex(t *testing.T) {
 	}{
 		"packs missing from the index": {"rm $index", true},
 		"cached file cut short":        {"truncate -s 100 $index", true},
+		"an earlier repair has failed": {"rm $index; echo failed >config.unrepaired; touch -d yesterday config.unrepaired", true},
 		"packs lost too":               {"rm $index $(ls -t data/*/* | tail -2)", false},
 	} {
 		t.Run(name, func(t *testing.T) {

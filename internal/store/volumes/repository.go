@@ -131,10 +131,15 @@ func isRepairable(ctx context.Context, s snapshot.Store, repository string) bool
 	if repository == "" {
 		return false
 	}
-	top, _ := list(ctx, s, repository+configObject) // errors only change the advice
+	top := map[string]snapshot.Object{}
+	for o := range s.List(ctx, repository+configObject) { // errors only change the advice
+		top[o.Name] = o
+	}
 	cause, _ := storeio.Get(ctx, s, repository+damagedMarker, maxObject)
 	isIndex := strings.HasSuffix(string(cause), indexDamageLine) || restic.IsLegacyIndexError(string(cause))
-	return top[repository+configObject] > 0 && isIndex && top[repository+failedRepairMarker] == 0
+	failure, hasFailed := top[repository+failedRepairMarker]
+	isEarlierFailure := failure.Modified.Before(top[repository+damagedMarker].Modified) // a repair by hand leaves that marker
+	return top[repository+configObject].Size > 0 && isIndex && (!hasFailed || isEarlierFailure)
 }
 
 // list returns the sizes of the objects by name.
