@@ -3,6 +3,7 @@ package restore_test
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
+	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
 )
 
@@ -19,6 +21,7 @@ func TestAudit(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"no answer": testAuditWithoutAnswer, "untouched node": testUntouchedNode, "accepted": testAcceptedMount, "share": testSurvivingShare,
 		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss, "failed store": testStoreFailsBeforeAudit,
+		"failed store of one node": testStoreOfOneNodeFails,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -57,6 +60,31 @@ func testStoreFailsBeforeAudit(w *world) {
 	w.Empty(w.Uploads())
 	w.Host.Config.Stores = []config.Store{{URL: "file://" + w.Identity}, {URL: "file://" + w.TempDir()}} // the first is no directory
 	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	w.WantError(err, "read the backups")
+}
+
+// The store that answers has a record of a global service, but not from each node.
+func testStoreOfOneNodeFails(w *world) {
+	w.Change(func() {
+		mounts := []workload.Mount{volumetest.VolumeAt("state", "/state")}
+		w.State.Services = append(w.State.Services, workload.Service{ID: "agent", Name: "agent", Global: true, Labels: volumetest.Labels("=true"), Mounts: mounts})
+	})
+	for id, n := range w.Nodes {
+		w.Write(n.VolumeDir("state"), files{"id": id})
+	}
+	w.BackUp("")
+	j := &recovery.Journal{Begun: time.Now()}
+	j.Plan.Services = &recovery.ServicePlan{HasBackups: true}
+	for _, b := range w.Backups("agent") {
+		j.Plan.Services.Restores = append(j.Plan.Services.Restores, recovery.DataBackup{Service: "agent", NodeID: b.NodeID, Name: b.Name()})
+	}
+	w.Host.Config.Stores = []config.Store{{URL: "file://" + w.Identity}, {URL: "file://" + w.Store}} // the first is no directory
+	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	require.NoError(w, err)
+
+	records, _ := filepath.Glob(filepath.Join(w.Store, volumes.ClusterIndexPrefix(w.Cluster), j.Plan.Services.Restores[0].Name+"*"))
+	require.NoError(w, os.Remove(records[0]))
+	_, err = w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
 	w.WantError(err, "read the backups")
 }
 
