@@ -91,6 +91,10 @@ func TestAutopilotKeepsOwnCluster(t *testing.T) {
 		if err != nil && strings.Contains(err.Error(), "deadline exceeded") {
 			p.Stop("m3")
 			p.Start("m3")
+			return false
+		}
+		if err != nil {
+			t.Log("force a cluster on m3:", err) // dockerd refuses while its manager starts
 		}
 		return err == nil
 	})
