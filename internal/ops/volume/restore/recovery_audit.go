@@ -57,7 +57,14 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 
 // lacksPlannedRecord reports whether the audit would overlook a backup that the plan has seen.
 func lacksPlannedRecord(inv *inventory.Inventory, p *recovery.Plan) bool {
-	return p.Services != nil && slices.ContainsFunc(p.Services.Restores, func(b recovery.DataBackup) bool {
+	if p.Services == nil {
+		return false
+	}
+	planned := slices.Concat(p.Services.Restores, p.Services.Moved)
+	for _, found := range p.Services.Found {
+		planned = append(planned, found.Backup)
+	}
+	return slices.ContainsFunc(planned, func(b recovery.DataBackup) bool {
 		return b.Name != "" && inv.Service(b.Service) != nil && inv.Record(b.Name) == nil
 	})
 }
