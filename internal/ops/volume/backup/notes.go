@@ -63,7 +63,7 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 		}
 		p.Runs.Failures = all
 		r.noteAcceptedMoves(&p.Runs, jobs)
-		p.Runs.AcceptMounts(func(note workload.OpenMount) bool { return r.accepts(note, surveys[note.NodeID]) })
+		p.Runs.AcceptMounts(func(note workload.OpenMount) bool { return r.accepts(note, surveys[note.NodeID], jobs) })
 		p.Runs.Servers = r.Inventory.Model.ServingTasks()
 		r.CountRecords(&p.Runs, backupsByStore(jobs))
 		if len(jobs)+len(r.ToRemove) > 0 {
@@ -90,11 +90,19 @@ func (r *backupRun) noteRun(ctx context.Context, jobs []*job, surveys map[string
 	return err
 }
 
-// accepts reports whether the operator has named the service of an open mount, and its node has answered.
-// The survey is nil for a node that was removed.
-func (r *backupRun) accepts(note workload.OpenMount, v *survey) bool {
+// accepts reports whether the operator has named the service of an open mount, and the backup on its node has not failed.
+// A node without the data has nothing to back up. The survey is nil for a node that was removed.
+func (r *backupRun) accepts(note workload.OpenMount, v *survey, jobs []*job) bool {
 	s := r.Inventory.Service(note.Service)
-	return r.Accept && s != nil && r.isNamed(s.Service) && (v == nil || v.err == nil)
+	if !r.Accept || s == nil || !r.isNamed(s.Service) {
+		return false
+	}
+	if v != nil && v.err != nil {
+		return false
+	}
+	return !slices.ContainsFunc(jobs, func(j *job) bool {
+		return j.Service == note.Service && len(j.found) > 0 && j.item.NodeID == note.NodeID && j.err != nil && j.Backup == nil
+	})
 }
 
 func (j *job) describeFailure(err error) workload.Failure {

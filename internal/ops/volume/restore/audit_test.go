@@ -55,12 +55,15 @@ func testAuditWithoutAnswer(w *world) {
 // The other store answers, but has no record of the service.
 func testStoreFailsBeforeAudit(w *world) {
 	w.DeployApp()
-	j := &recovery.Journal{Begun: time.Now()}
-	j.Plan.Services = &recovery.ServicePlan{HasBackups: true, Restores: []recovery.DataBackup{{Service: "app", NodeID: "n1", Name: w.Backups("app")[0].Name()}}}
+	b := []recovery.DataBackup{{Service: "app", NodeID: "n1", Name: w.Backups("app")[0].Name()}}
 	w.Empty(w.Uploads())
 	w.Host.Config.Stores = []config.Store{{URL: "file://" + w.Identity}, {URL: "file://" + w.TempDir()}} // the first is no directory
-	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
-	w.WantError(err, "read the backups")
+	for _, planned := range []recovery.ServicePlan{{Restores: b}, {Moved: b}, {Found: []recovery.FoundData{{Backup: b[0]}}}} {
+		planned.HasBackups = true
+		j := &recovery.Journal{Begun: time.Now(), Plan: recovery.Plan{Services: &planned}}
+		_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+		w.WantError(err, "read the backups")
+	}
 }
 
 // The store that answers has a record of a global service, but not from each node.
@@ -117,13 +120,15 @@ func testAcceptedMount(w *world) {
 	}
 
 	accept := volumebackup.Options{Services: []string{"app"}, Accept: true}
-	w.Refuses = func([]byte) bool { return true }
-	_, err := w.TryBackUp(accept)
-	w.WantError(err, "the connection is lost")
-	w.Refuses = nil
-	wantState(w, finish(), workload.MountOpen)
+	for _, refused := range []string{`"op":`, `"op":"backup"`} {
+		w.Refuses = func(request []byte) bool { return bytes.Contains(request, []byte(refused)) }
+		_, err := w.TryBackUp(accept)
+		w.WantError(err, "the connection is lost")
+		w.Refuses = nil
+		wantState(w, finish(), workload.MountOpen)
+	}
 
-	_, err = w.TryBackUp(accept)
+	_, err := w.TryBackUp(accept)
 	require.NoError(w, err)
 	if problems := finish(); len(problems) > 0 {
 		w.Errorf("got the problems %+v", problems)
