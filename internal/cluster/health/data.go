@@ -30,6 +30,8 @@ type DataBackups struct {
 	Services []DataBackup `json:"services,omitempty"`
 	// Error explains why a store could not be read. That store may have newer backups.
 	Error string `json:"error,omitempty"`
+	// OnlyEarlierImages means that Error is only about the records of earlier images, so the newest backups are known.
+	OnlyEarlierImages bool `json:"only_earlier_images,omitempty"`
 	// MountBlocked means that Error is a mounts.ErrBlocked.
 	MountBlocked bool         `json:"mount_blocked,omitempty"`
 	ErrorKind    errkind.Kind `json:"error_kind,omitempty"`
@@ -93,7 +95,13 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 	isLabelled := d.Policy == workload.AllData || slices.ContainsFunc(services, workload.DataService.Requested)
 	if isLabelled || (cluster != "" && len(h.StoreConfigs()) > 0) {
 		var err error
-		if stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings); err != nil {
+		stores, err = newestDataBackups(ctx, h, cluster, model, d.At, listings)
+		isRead := err == nil
+		for _, store := range stores {
+			err = errors.Join(err, store.imageErr)
+		}
+		if err != nil {
+			d.OnlyEarlierImages = isRead
 			d.Error = err.Error()
 			d.ErrorKind = errkind.Of(err)
 			d.MountBlocked = errors.Is(err, mounts.ErrBlocked)
@@ -119,7 +127,7 @@ func readDataBackups(ctx context.Context, h *host.Host, cluster string, model *w
 // compare sets the field Services.
 func (d *DataBackups) compare(model *workload.Model, newest []*volumes.Backup) *inventory.Inventory {
 	var others []DataBackup
-	inv := inventory.FromRecords(model, volumes.Records{Newest: newest, HasFailedStore: d.Error != ""})
+	inv := inventory.FromRecords(model, volumes.Records{Newest: newest, HasFailedStore: d.mayLackBackups()})
 	for _, c := range inv.Assess() {
 		if c.Unknown {
 			c.Missing = nil
@@ -153,7 +161,7 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 	case cluster == "":
 		return nil, errors.New("the cluster ID is not known")
 	}
-	all, failed := queryStores(stores, func(s snapshot.Store) (storeContents, error) {
+	return queryStores(stores, func(s snapshot.Store) (storeContents, error) {
 		listed := listings.Listings(ctx, s, cluster, model)
 		index, err := RecordCache(h).Read(ctx, []snapshot.Store{listed}, cluster, trusted)
 		if err != nil {
@@ -172,13 +180,10 @@ func newestDataBackups(ctx context.Context, h *host.Host, cluster string, model 
 		}
 		return storeContents{s.URL(), records.Newest, err}, nil
 	})
-	for _, store := range all {
-		if store.imageErr != nil {
-			failed = errors.Join(failed, store.imageErr)
-		}
-	}
-	return all, failed
 }
+
+// mayLackBackups reports whether a store that has failed may have newer backups.
+func (d *DataBackups) mayLackBackups() bool { return d.Error != "" && !d.OnlyEarlierImages }
 
 // All returns Services, or nil if d is nil.
 func (d *DataBackups) All() []DataBackup {
@@ -228,7 +233,7 @@ func (d *DataBackups) findings(schedules []Schedule, byLabels bool) quorum.Findi
 				Fix(remedy.Say("Run %s again, which adds the schedule volumes", remedy.Cmd("swarmdr setup")))
 		}
 		due := inventory.Due{Now: d.At, Every: cmp.Or(every, defaultBackupInterval)} // another manager may have made a backup since
-		if d.Error != "" {                                                           // that store may have a newer one
+		if d.mayLackBackups() {
 			b.Missing = nil
 			due = inventory.Due{}
 		}

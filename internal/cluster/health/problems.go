@@ -215,7 +215,7 @@ func (d *DataBackups) recencyNeed(v Protection, schedules []Schedule) inventory.
 	switch {
 	case v.InUseAt.IsZero(), !quorum.IsOverdue(age, every):
 		return inventory.Need{State: Protected}
-	case d.Error != "":
+	case d.mayLackBackups():
 		return inventory.Need{State: NotKnown, Reason: inventory.StoreFailed}
 	}
 	return inventory.Need{State: Unprotected, Reason: fmt.Sprintf("its newest backup is %s old, and one is due every %s", units.DescribeAge(age), units.DescribeAge(every))}

@@ -19,6 +19,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/host"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
 	volumerestore "github.com/swarmdr/swarmdr/internal/ops/volume/restore"
+	"github.com/swarmdr/swarmdr/internal/rules/quorum"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 )
 
@@ -198,6 +199,8 @@ func testDamagedRecord(w *world) {
 
 func testUnreadableImageRecord(w *world) {
 	w.SetPolicy(workload.AllData, volumebackup.PolicyChange{})
+	w.Deploy("notes", nil, volumetest.VolumeAt("notes", "/notes"))
+	w.Write(w.Nodes["n1"].VolumeDir("notes"), files{"note": "text"})
 	dir := w.DeployApp()
 	deploy := func(image string) {
 		w.RemoveService("web")
@@ -219,6 +222,11 @@ func testUnreadableImageRecord(w *world) {
 	data := health.ReadDataBackups(w.Context(), w.Host, w.Cluster, workload.New(state), nil)
 	if data.Error == "" || len(data.Services[0].Suspect) == 0 {
 		w.Errorf("got the error %q and %+v", data.Error, data.Services)
+	}
+	data.At = data.At.AddDate(0, 1, 0)
+	problems := (&health.Report{Data: data}).Problems()
+	if !slices.ContainsFunc(problems, func(f quorum.Finding) bool { return f.Code == quorum.CodeDataStale }) {
+		w.Errorf("no backup is overdue after a month: %+v", problems)
 	}
 }
 
