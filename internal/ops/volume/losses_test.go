@@ -89,13 +89,15 @@ func TestRemovalIsNoLoss(t *testing.T) {
 func TestRepairOfIndex(t *testing.T) {
 	t.Parallel()
 	const oldest = "cd volume-data/*/*/*; index=$(ls -t index/* | tail -1); "
+	const earlierFailure = "echo failed >config.unrepaired; touch -d yesterday config.unrepaired; "
 	for name, c := range map[string]struct {
 		script       string
 		isRepairable bool
 	}{
 		"packs missing from the index": {"rm $index", true},
 		"cached file cut short":        {"truncate -s 100 $index", true},
-		"an earlier repair has failed": {"rm $index; echo failed >config.unrepaired; touch -d yesterday config.unrepaired", true},
+		"an earlier repair has failed": {earlierFailure + "rm $index", true},
+		"it fails again":               {earlierFailure + "rm $index $(ls -t data/*/* | tail -2)", false},
 		"packs lost too":               {"rm $index $(ls -t data/*/* | tail -2)", false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -86,6 +86,9 @@ func MarkDamaged(ctx context.Context, s snapshot.Store, repository string, cause
 
 // MarkUnrepaired ends the advice to repair a repository that is marked as damaged.
 func MarkUnrepaired(ctx context.Context, s snapshot.Store, repository string, cause error) error {
+	if err := removeMarkers(ctx, s, repository, failedRepairMarker); err != nil { // its time counts
+		return err
+	}
 	return putMarker(ctx, s, repository+failedRepairMarker, fmt.Sprintln(cause))
 }
 
@@ -97,16 +100,21 @@ func putMarker(ctx context.Context, s snapshot.Store, name, text string) error {
 	return nil
 }
 
-// Unmark removes the markers of a repaired repository. A bucket that has locked one keeps it as a hidden version.
+// Unmark removes the markers of a repaired repository.
 func Unmark(ctx context.Context, s snapshot.Store, repository string) error {
+	return removeMarkers(ctx, s, repository, failedRepairMarker, damagedMarker)
+}
+
+// removeMarkers leaves a locked marker in a bucket as a hidden version.
+func removeMarkers(ctx context.Context, s snapshot.Store, repository string, markers ...string) error {
 	remove := s.Delete
 	if bucket, isBucket := s.(*s3.Store); isBucket {
 		remove = bucket.Raw().Delete
 	}
-	markers, err := list(ctx, s, repository+configObject)
-	for _, name := range []string{repository + failedRepairMarker, repository + damagedMarker} {
-		if _, exists := markers[name]; exists && err == nil {
-			err = remove(ctx, name)
+	present, err := list(ctx, s, repository+configObject)
+	for _, marker := range markers {
+		if _, exists := present[repository+marker]; exists && err == nil {
+			err = remove(ctx, repository+marker)
 		}
 	}
 	return err
