@@ -226,7 +226,8 @@ func (r *run) showRest(found node.Result) (paths []string) {
 
 // findWorkerData sees only the containers, because a worker can read neither the services nor the policy.
 func (r *run) findWorkerData(ctx context.Context) error {
-	if isNew := !r.manager.Has("stores") && !r.manager.Has("volumes.task_binds") && !r.host.HasRunAgent() && r.Node == nil; isNew && !r.namesData() {
+	isConfigured := slices.ContainsFunc([]string{"stores", "volumes.task_binds", "volumes.bind_paths"}, r.manager.Has)
+	if isNew := !isConfigured && !r.host.HasRunAgent() && r.Node == nil; isNew && !r.namesData() {
 		r.Answers.Volumes = workload.AllData
 	}
 	switch r.Answers.Volumes {

@@ -206,6 +206,16 @@ func TestWorkerPlanKeepsASpare(t *testing.T) {
 	}
 }
 
+// The first setup, with --bind-path, has written the configuration, but has failed to start the agent.
+func TestRepeatedSetupOfAWorkerAllowsNoFurtherPath(t *testing.T) {
+	r := &run{host: newFakeSwarm(t, 1)[0].host()}
+	r.manager = Manager{Config: []byte("volumes: {bind_paths: [/srv/a]}\n"), IsWorker: true}
+	require.NoError(t, r.findWorkerData(t.Context()))
+	if r.Answers.Volumes != "" || r.manager.TaskBinds {
+		t.Errorf("got the policy %q, and task_binds is %v", r.Answers.Volumes, r.manager.TaskBinds)
+	}
+}
+
 func TestSurvivorGainsBindPaths(t *testing.T) {
 	m := newFakeSwarm(t, 1)[0]
 	o := m.withStore()
