@@ -155,5 +155,7 @@ func (a *Auditor) Report(mounts []*Mount) workload.Audit {
 	for _, m := range mounts {
 		report.Mounts = append(report.Mounts, m.AuditedMount)
 	}
+	report.Mounts = append(report.Mounts, a.unrecorded(report.Mounts)...)
+	slices.SortStableFunc(report.Mounts, func(x, y workload.AuditedMount) int { return cmp.Compare(x.Service, y.Service) })
 	return report
 }

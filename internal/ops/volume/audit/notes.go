@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
+	"github.com/swarmdr/swarmdr/internal/sys/remedy"
 )
 
 // maxReasonBytes limits a note, which is in an object of the raft log.
@@ -81,6 +83,26 @@ func (m *Mount) directory() string {
 func (m *Mount) isAwaited() bool {
 	hold, isHeld := m.service.Hold()
 	return isHeld && (len(hold.Missing) > 0 || hold.IsRestoring(m.NodeID))
+}
+
+// unrecorded returns the mounts that an earlier audit of this recovery has left open, and that are owed no backup now only because
+// its record is gone.
+func (a *Auditor) unrecorded(owed []workload.AuditedMount) (all []workload.AuditedMount) {
+	for _, note := range a.Inventory.Model.Policy().Runs.OpenMounts {
+		isPending := !note.Accepted && note.At.After(a.Begun) && a.Inventory.Service(note.Service) != nil
+		isOwed := slices.ContainsFunc(owed, func(m workload.AuditedMount) bool { return m.Placed == note.Placed && m.Data == note.Data })
+		if !isPending || isOwed || a.Inventory.Record(note.Backup) != nil {
+			continue
+		}
+		accept := remedy.Cmd("swarmdr volume backup", note.Service).With("--accept")
+		steps := remedy.Say("Put the record back into the store, or restore another backup").Say("Only if the present data is right, run %s", accept)
+		all = append(all, workload.AuditedMount{
+			Placed: note.Placed, Hostname: cmp.Or(a.node(note.NodeID).Name(), note.NodeID), Data: note.Data, State: workload.MountOpen, Backup: note.Backup,
+			Reason: "cannot be compared, because the record of its backup " + note.Backup + " is missing or damaged",
+			Remedy: steps.Sentences() + " Then repeat this command.",
+		})
+	}
+	return all
 }
 
 // openNotes also has those about a node that has left, in whose place the operator may have chosen another.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/swarmdr/swarmdr/internal/cluster/health"
 	"github.com/swarmdr/swarmdr/internal/config"
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
@@ -21,7 +22,7 @@ func TestAudit(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"no answer": testAuditWithoutAnswer, "untouched node": testUntouchedNode, "accepted": testAcceptedMount, "share": testSurvivingShare,
 		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss, "failed store": testStoreFailsBeforeAudit,
-		"failed store of one node": testStoreOfOneNodeFails,
+		"failed store of one node": testStoreOfOneNodeFails, "damaged record": testRecordIsDamagedLater,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -89,6 +90,43 @@ func testStoreOfOneNodeFails(w *world) {
 	require.NoError(w, os.Remove(records[0]))
 	_, err = w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
 	w.WantError(err, "read the backups")
+}
+
+// The only record of a service that has moved without its data is damaged before the first audit, and again before a later one.
+func testRecordIsDamagedLater(w *world) {
+	w.DeployApp()
+	name := w.Backups("app")[0].Name()
+	records, _ := filepath.Glob(filepath.Join(w.Store, volumes.ClusterIndexPrefix(w.Cluster), name+"*"))
+	damage := func() (undo func()) {
+		intact := filepath.Join(w.TempDir(), "record")
+		require.NoError(w, os.Rename(records[0], intact))
+		require.WriteFile(w, records[0], "damaged")
+		require.NoError(w, os.RemoveAll(health.RecordCache(w.Host).Dir))
+		return func() { require.NoError(w, os.Rename(intact, records[0])) }
+	}
+	w.Restart("app", "n2")
+	w.Write(w.Nodes["n2"].VolumeDir("uploads"), files{"new": "file"})
+	moved := recovery.DataBackup{Service: "app", NodeID: "n2", MovedFrom: "n1", Name: name}
+	j := &recovery.Journal{Begun: time.Now(), Plan: recovery.Plan{Services: &recovery.ServicePlan{HasBackups: true, Moved: []recovery.DataBackup{moved}}}}
+	wantOpen := func(want int) {
+		w.Helper()
+		result, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+		require.NoError(w, err)
+		if len(result.Open()) != want {
+			w.Fatalf("got %+v, want %d open mounts", result.Mounts, want)
+		}
+	}
+
+	undo := damage()
+	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	w.WantError(err, "is missing or damaged")
+	undo()
+	wantOpen(1)
+	damage()
+	wantOpen(1)
+	_, err = w.TryBackUp(volumebackup.Options{Services: []string{"app"}, Accept: true})
+	require.NoError(w, err)
+	wantOpen(0)
 }
 
 func testUntouchedNode(w *world) {

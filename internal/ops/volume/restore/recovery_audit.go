@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,7 +37,7 @@ func (r *Recovery) AuditIn(ctx context.Context, s *volume.Swarm, j *recovery.Jou
 	if isRequested || (len(s.Inventory.Services) > 0 && len(r.Host.StoreConfigs()) > 0) { // backups continue without their settings
 		err := s.ReadBackups(ctx, by)
 		if err == nil && lacksPlannedRecord(s.Inventory, &j.Plan) {
-			err = s.Index.ListingError()
+			err = cmp.Or(s.Index.ListingError(), checkMovedRecords(s.Inventory, &j.Plan))
 		}
 		if err != nil && (isRequested || j.Plan.ExpectsBackups()) {
 			return workload.Audit{Short: s.Inventory.Model.Short()}, fmt.Errorf("read the backups: %w", err)
@@ -64,9 +65,25 @@ func lacksPlannedRecord(inv *inventory.Inventory, p *recovery.Plan) bool {
 	for _, found := range p.Services.Found {
 		planned = append(planned, found.Backup)
 	}
-	return slices.ContainsFunc(planned, func(b recovery.DataBackup) bool {
-		return b.Name != "" && inv.Service(b.Service) != nil && inv.Record(b.Name) == nil
-	})
+	return slices.ContainsFunc(planned, func(b recovery.DataBackup) bool { return lacksRecord(inv, b) })
+}
+
+// checkMovedRecords fails for a move that neither an audit nor the operator has judged, and whose record is gone.
+func checkMovedRecords(inv *inventory.Inventory, p *recovery.Plan) error {
+	runs := inv.Model.Policy().Runs
+	for _, b := range p.Services.Moved {
+		isAudited := slices.ContainsFunc(runs.OpenMounts, func(note workload.OpenMount) bool { return note.Backup == b.Name })
+		isSettled := slices.ContainsFunc(runs.Restored, func(note workload.Restored) bool { return note.Service == b.Service && note.At.After(b.Started) })
+		isVerified := slices.ContainsFunc(runs.RestoredMounts, func(note workload.RestoredMount) bool { return note.Service == b.Service && note.At.After(b.Started) })
+		if lacksRecord(inv, b) && !isAudited && !isSettled && !isVerified {
+			return fmt.Errorf("the record of the backup %s is missing or damaged", b.Name)
+		}
+	}
+	return nil
+}
+
+func lacksRecord(inv *inventory.Inventory, b recovery.DataBackup) bool {
+	return b.Name != "" && inv.Service(b.Service) != nil && inv.Record(b.Name) == nil
 }
 
 func (r *Recovery) newAuditor(ctx context.Context, inv *inventory.Inventory, p *recovery.Plan, begun time.Time) *audit.Auditor {
