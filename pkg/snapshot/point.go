@@ -21,23 +21,28 @@ func ProtectAs(ctx context.Context, s Store, name Name, point, by string) error 
 }
 
 // Points returns the markers of the points of a cluster, or of all clusters if that is empty. A malformed marker names no point.
+// If a marker cannot be read, it returns the other points with the error.
 func Points(ctx context.Context, s Store, cluster string) ([]Marker, error) {
 	if cluster != "" {
 		cluster += "/"
 	}
 	all, err := Protections(ctx, s, cluster)
+	points := slices.DeleteFunc(all, func(m Marker) bool { return !IsPointName(m.Point) })
 	if errors.Is(err, ErrStore) || ctx.Err() != nil {
-		return nil, errors.Join(err, ctx.Err())
+		return points, errors.Join(err, ctx.Err())
 	}
-	return slices.DeleteFunc(all, func(m Marker) bool { return !IsPointName(m.Point) }), nil
+	return points, nil
 }
 
 // FindPoint returns the snapshot of a point, or "" if there is none. Of the points of several clusters, it takes this host's.
 func FindPoint(ctx context.Context, s Store, point string, o FindOptions) (Name, error) {
 	found, err := Points(ctx, s, o.Cluster)
+	if err != nil { // the unreadable marker may have that name
+		return "", err
+	}
 	found = slices.DeleteFunc(found, func(m Marker) bool { return m.Point != point })
 	if len(found) == 0 {
-		return "", err
+		return "", nil
 	}
 	if len(found) == 1 {
 		return found[0].Name, nil

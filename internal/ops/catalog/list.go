@@ -56,7 +56,7 @@ func (c *Catalog) List(ctx context.Context, prefix string, all bool) (*Listing, 
 		Manifests: map[snapshot.Name]*snapshot.Manifest{}, Hostnames: map[string]string{},
 	}
 	if l.Points, err = c.readPoints(ctx, l.Entries); err != nil {
-		return nil, err
+		l.Warnings = append(l.Warnings, fmt.Sprintf("cannot read the names of all points: %v", err))
 	}
 	var names []snapshot.Name
 	var clusters []string

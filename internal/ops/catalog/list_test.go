@@ -1,7 +1,10 @@
 package catalog
 
 import (
+	"context"
 	"io"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -43,4 +46,36 @@ func TestListOfALargeStore(t *testing.T) {
 	wantRead(true, enoughManifests+11)
 	add("n", 1000, &snapshot.Timeline{ID: snapshot.NewTimelineID()})
 	wantRead(false, enoughManifests+12)
+}
+
+// unreadableMarker simulates a disk that fails to read the keep marker of one snapshot.
+type unreadableMarker struct {
+	snapshot.Store
+	name string
+}
+
+func (s unreadableMarker) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if strings.HasPrefix(name, s.name) && strings.HasSuffix(name, ".keep") {
+		return nil, syscall.EIO
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func TestListBesideAnUnreadableMarker(t *testing.T) {
+	store := snapshottest.NewMem()
+	var names []snapshot.Name
+	for i, point := range []string{"first", "second"} {
+		name := snapshot.NewName("c", "n", time.Date(2026, 1, 1, i, 0, 0, 0, time.UTC))
+		for _, object := range []string{name.Manifest(), name.Archive()} {
+			require.NoError(t, store.Put(t.Context(), object, func(w io.Writer) error { _, err := w.Write([]byte{0}); return err }))
+		}
+		require.NoError(t, snapshot.ProtectAs(t.Context(), store, name, point, "test"))
+		names = append(names, name)
+	}
+	c := &Catalog{store: unreadableMarker{store, string(names[0])}}
+	l, err := c.List(t.Context(), "", false)
+	require.NoError(t, err)
+	if len(l.Entries) != 2 || l.Points[names[1]] != "second" || !strings.Contains(strings.Join(l.Warnings, "\n"), "input/output error") {
+		t.Errorf("got %d snapshots, the points %v and the warnings %q", len(l.Entries), l.Points, l.Warnings)
+	}
 }
