@@ -117,10 +117,14 @@ func (x *exporter) mapping(s section, key, path, owner string, values map[string
 	s.nonEmpty(key, sub)
 }
 
-// list adds the list that has this path in its object.
-func (x *exporter) list(s section, key, path, owner string, items []string) {
+// list adds the list that has this path in its object. It hides no first item that is one of Docker's keywords.
+func (x *exporter) list(s section, key, path, owner string, items []string, keywords ...string) {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for i, item := range items {
+		if i == 0 && slices.Contains(keywords, item) {
+			list.Content = append(list.Content, text(item))
+			continue
+		}
 		list.Content = append(list.Content, x.value(path, owner, key+"_"+strconv.Itoa(i+1), item))
 	}
 	if len(items) > 0 {

@@ -142,7 +142,7 @@ func (x *exporter) healthcheck(s entry, h *api.HealthConfig) {
 		return
 	}
 	sub := s.open("healthcheck")
-	x.list(sub, "test", "container/healthcheck/test", s.key+"_healthcheck", pop(&h.Test))
+	x.list(sub, "test", "container/healthcheck/test", s.key+"_healthcheck", pop(&h.Test), "NONE", "CMD", "CMD-SHELL")
 	sub.duration("interval", unconverted.PopDuration(&h.Interval))
 	sub.duration("timeout", unconverted.PopDuration(&h.Timeout))
 	positive(sub, "retries", pop(&h.Retries))

@@ -203,7 +203,7 @@ func (x *exportTest) values(d deployment, variables []string) []string {
 		"WEB_LOGGING_MAX_SIZE": "1m", "WEB_LOGGING_MAX_FILE": "2",
 		"VOLUME_DATA_TYPE": "tmpfs", "VOLUME_DATA_DEVICE": "tmpfs", "VOLUME_DATA_O": "size=1m", "VOLUME_DATA_LABEL_V": "1",
 		"WEB_ENTRYPOINT_1": "/swarmdr", "WEB_COMMAND_1": "lab", "WEB_COMMAND_2": "task",
-		"WEB_HEALTHCHECK_TEST_1": "CMD", "WEB_HEALTHCHECK_TEST_2": "/swarmdr", "WEB_HEALTHCHECK_TEST_3": "version", "EVERY_HEALTHCHECK_TEST_1": "NONE",
+		"WEB_HEALTHCHECK_TEST_2": "/swarmdr", "WEB_HEALTHCHECK_TEST_3": "version",
 		"WEB_LABEL_CONTAINER": "1", "WEB_LABEL_WITH_DOTS_AND_SLASH": "$x", "WEB_DEPLOY_LABEL_SERVICE": "Host(`a`) && $b", "WEB_DEPLOY_LABEL_ON": "off",
 		"NETWORK_DEFAULT_LABEL_TIER": "front", "NETWORK_BEHIND_LABEL_DOLLAR": "$1", "SECRET_BYTES_LABEL_KIND": "binary",
 	}

@@ -3,7 +3,6 @@
 # It needs a docker command that reads Compose version 3.10.
 #
 # Needed in the environment:
-#   JOB_HEALTHCHECK_TEST_1
 #   WEB_ENTRYPOINT_1
 #   WEB_COMMAND_1
 #   WEB_COMMAND_2
@@ -47,7 +46,7 @@ services:
     stop_grace_period: "0s"
     healthcheck:
       test:
-        - "${JOB_HEALTHCHECK_TEST_1?its value was not exported}"
+        - NONE
     networks:
       host: {}
     deploy:
