@@ -114,7 +114,7 @@ const (
 
 func (f finding) delay(r *health.Report) time.Duration {
 	switch {
-	case f.Code == quorum.CodeHostReplaced:
+	case f.Code == quorum.CodeHostReplaced && !f.swarm: // no other agent reports this host, and its services may run
 		return 0
 	case f.heals:
 		return healingDelay

@@ -97,6 +97,11 @@ func TestOneMessageForTheSwarm(t *testing.T) {
 			})
 			a.pass(2*time.Minute, storeFails)
 		},
+		"a replaced worker asks all at once": func(a *agents) {
+			a.pass(time.Hour, func(_ string, r *health.Report) {
+				r.Local.Returned = []quorum.Finding{health.FindReturned("w1", "10.0.0.4", true)}
+			})
+		},
 		"the sender reboots": func(a *agents) {
 			a.pass(time.Hour, isSuspect)
 			a.down = "m1"
