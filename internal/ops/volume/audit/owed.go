@@ -72,6 +72,9 @@ func (a *Auditor) ofTasks(s *inventory.Service, tasks []workload.TaskData, copie
 			}
 		}
 	}
+	assign(func(n workload.Node, c *volumes.DataCopy) bool { // a host that takes a further place keeps its own data of a global service
+		return s.Global && c.Backup.WasUsed() && c.Backup.Hostname == n.Name() && a.heirOf(s, c).ID == n.ID
+	})
 	assign(func(n workload.Node, c *volumes.DataCopy) bool { return a.heirOf(s, c).ID == n.ID })
 	assign(func(_ workload.Node, c *volumes.DataCopy) bool { return c.Shared || (!s.Global && c.Backup.WasUsed()) })
 	return all

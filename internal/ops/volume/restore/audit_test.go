@@ -12,6 +12,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/volumetest"
 	volumebackup "github.com/swarmdr/swarmdr/internal/ops/volume/backup"
+	"github.com/swarmdr/swarmdr/internal/rules/successor"
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	recovery "github.com/swarmdr/swarmdr/pkg/recover"
@@ -23,6 +24,7 @@ func TestAudit(t *testing.T) {
 		"no answer": testAuditWithoutAnswer, "untouched node": testUntouchedNode, "accepted": testAcceptedMount, "share": testSurvivingShare,
 		"replaced path": testReplacedPath, "inner path": testInnerPath, "second loss": testSecondLoss, "failed store": testStoreFailsBeforeAudit,
 		"failed store of one node": testStoreOfOneNodeFails, "damaged record": testRecordIsDamagedLater,
+		"fewer hosts": testGlobalServiceOnFewerHosts,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }
 	}
@@ -67,16 +69,40 @@ func testStoreFailsBeforeAudit(w *world) {
 	}
 }
 
-// The store that answers has a record of a global service, but not from each node.
-func testStoreOfOneNodeFails(w *world) {
+// deployGlobal backs up other files from each node.
+func deployGlobal(w *world) {
 	w.Change(func() {
 		mounts := []workload.Mount{volumetest.VolumeAt("state", "/state")}
 		w.State.Services = append(w.State.Services, workload.Service{ID: "agent", Name: "agent", Global: true, Labels: volumetest.Labels("=true"), Mounts: mounts})
 	})
 	for id, n := range w.Nodes {
-		w.Write(n.VolumeDir("state"), files{"id": id})
+		w.Write(n.VolumeDir("state"), files{"id": id, id: "own"})
 	}
 	w.BackUp("")
+}
+
+// The backup of the lost node n2 is the newer one.
+func testGlobalServiceOnFewerHosts(w *world) {
+	deployGlobal(w)
+	w.Write(w.Nodes["n2"].VolumeDir("state"), files{"later": "file"})
+	w.EditNode("n1", func(n *workload.Node) { n.Ready = false })
+	_, _ = w.TryBackUp(volumebackup.Options{}) // it fails on n1
+	w.EditNode("n1", func(n *workload.Node) {
+		n.Ready = true
+		n.Labels = map[string]string{successor.Label("n2"): "n2"}
+	})
+	require.NoError(w, w.RemoveNode(w.Context(), "n2", true))
+	j := &recovery.Journal{Begun: time.Now(), Plan: recovery.Plan{Services: &recovery.ServicePlan{HasBackups: true, Nodes: []string{"n1", "n2"}}}}
+	result, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	require.NoError(w, err)
+	if len(result.Mounts) != 1 || result.Mounts[0].State != workload.MountEqual {
+		w.Errorf("got %+v", result.Mounts)
+	}
+}
+
+// The store that answers has a record of a global service, but not from each node.
+func testStoreOfOneNodeFails(w *world) {
+	deployGlobal(w)
 	j := &recovery.Journal{Begun: time.Now()}
 	j.Plan.Services = &recovery.ServicePlan{HasBackups: true}
 	for _, b := range w.Backups("agent") {
