@@ -47,7 +47,8 @@ func (m *Model) AuditTasks(earlier *Model, s Service) (open []AuditedMount) {
 	}
 	for _, n := range m.Nodes() {
 		hadTask := slices.ContainsFunc(then, func(old TaskData) bool { return m.nameOf(old.NodeID) == n.Name() })
-		if !s.Global || hadTask || !m.MayRun(s, n.ID) {
+		isUnused := n.IsInactive() && !slices.ContainsFunc(now, func(task TaskData) bool { return task.NodeID == n.ID })
+		if !s.Global || hadTask || isUnused || !m.MayRun(s, n.ID) {
 			continue
 		}
 		for _, d := range m.TiedData(s.Name) {
