@@ -167,6 +167,9 @@ func validSettings(settings map[string]string) map[string]string {
 	valid := maps.Clone(settings)
 	maps.DeleteFunc(valid, func(key, value string) bool { return new(BackupPolicy).set(key, strings.TrimSpace(value)) != nil })
 	valid[BackupLabel] = "true"
+	if settings[ExcludeLabel] != valid[ExcludeLabel] { // the policy's patterns would leave out files that the label keeps
+		valid[ExcludeLabel] = ""
+	}
 	return valid
 }
 
