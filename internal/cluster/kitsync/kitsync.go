@@ -106,6 +106,9 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 	})
 	for _, s := range m.stores {
 		failed = errors.Join(failed, s.err)
+		if s.err != nil && !o.IsRoutine {
+			storeio.Forget(h.Config.StateDir)
+		}
 	}
 	return m.state(), failed
 }

@@ -25,7 +25,7 @@ const (
 // a copy in stateDir. Its first download is always real, which shows that the keys may still read. Errors of the copies cost only a
 // download. It is safe for concurrent use, also by several processes.
 func Remember(s snapshot.Store, stateDir string) snapshot.Store {
-	v := &remembering{Store: s, dir: filepath.Join(stateDir, "listed")}
+	v := &remembering{Store: s, dir: rememberedIn(stateDir)}
 	files, _ := os.ReadDir(v.dir) // there may be none
 	for _, f := range files {
 		if c := Copy(filepath.Join(v.dir, f.Name())); !c.isFresh(rememberFor) {
@@ -34,6 +34,13 @@ func Remember(s snapshot.Store, stateDir string) snapshot.Store {
 	}
 	return v
 }
+
+// Forget removes the copies, so that the next look meets the damage that a real download has found.
+func Forget(stateDir string) {
+	_ = os.RemoveAll(rememberedIn(stateDir)) // otherwise they expire
+}
+
+func rememberedIn(stateDir string) string { return filepath.Join(stateDir, "listed") }
 
 type remembering struct {
 	snapshot.Store

@@ -70,6 +70,8 @@ func TestRemember(t *testing.T) {
 	want("partial copies", "aBc", 3)
 	eachCopy(func(path string) error { return os.Chtimes(path, time.Time{}, time.Now().Add(-61*time.Minute)) })
 	want("after an hour", "aBc", 3)
+	storeio.Forget(stateDir)
+	want("forgotten", "aBc", 3)
 	require.NoError(t, bucket.Delete(t.Context(), "c"))
 	want("deleted", "aB", 1)
 
