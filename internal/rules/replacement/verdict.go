@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/swarmdr/swarmdr/internal/rules/workload"
-	"github.com/swarmdr/swarmdr/internal/sys/find"
 	"github.com/swarmdr/swarmdr/internal/sys/units"
 	"github.com/swarmdr/swarmdr/internal/sys/words"
 )
@@ -47,8 +46,12 @@ func (v *Verdict) RestoredOn(d workload.Data) (hostname string) {
 	if v.Lost.IsZero() { // the service may have returned to this host after the restore
 		return ""
 	}
-	got, _ := find.First(v.Restored, func(got RestoredData) bool { return got.Data == d && got.At.After(v.Lost) })
-	return got.Hostname
+	for _, got := range v.Restored {
+		if got.Data == d && got.At.After(v.Lost) {
+			return got.Hostname
+		}
+	}
+	return ""
 }
 
 func (v *Verdict) isFinal() bool { return v != nil && !v.IsProvisional }
