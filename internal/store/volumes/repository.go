@@ -140,7 +140,10 @@ func isRepairable(ctx context.Context, s snapshot.Store, repository string) bool
 		return false
 	}
 	top := map[string]snapshot.Object{}
-	for o := range s.List(ctx, repository+configObject) { // errors only change the advice
+	for o, err := range s.List(ctx, repository+configObject) {
+		if err != nil { // that only changes the advice
+			return false
+		}
 		top[o.Name] = o
 	}
 	cause, _ := storeio.Get(ctx, s, repository+damagedMarker, maxObject)
