@@ -24,6 +24,7 @@ func TestAutopilot(t *testing.T) {
 	acked, dockerd := p.Secrets("m1", "acked", 3), p.Node("w1").PID()
 	loseHost(p, "m3")
 	awaitVoters(p)
+	p.AwaitDone("m1", membership.Remove) // a host that returns earlier keeps its node, and need not rejoin
 	config := p.Node("m3").ConfigFile()
 	p.Write(config, p.Read(config)+"unlock_at_start: true\n") // this setting must not interfere
 	bootHost(p, "m3")
