@@ -146,6 +146,13 @@ func testRecordIsDamagedLater(w *world) {
 	undo := damage()
 	_, err := w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
 	w.WantError(err, "is missing or damaged")
+	_, err = w.Open().Manager.EditPolicy(w.Context(), func(p *workload.Policy) error { // as if another replica had been restored
+		p.Runs.AddRestoredMount(workload.RestoredMount{Placed: workload.Placed{Service: "app", NodeID: "n3"}, From: "n3", At: time.Now()})
+		return nil
+	})
+	require.NoError(w, err)
+	_, err = w.NewRecovery().AuditIn(w.Context(), w.Open(), j)
+	w.WantError(err, "is missing or damaged")
 	undo()
 	wantOpen(1)
 	damage()

@@ -70,16 +70,28 @@ func lacksPlannedRecord(inv *inventory.Inventory, p *recovery.Plan) bool {
 
 // checkMovedRecords fails for a move that neither an audit nor the operator has judged, and whose record is gone.
 func checkMovedRecords(inv *inventory.Inventory, p *recovery.Plan) error {
-	runs := inv.Model.Policy().Runs
 	for _, b := range p.Services.Moved {
-		isAudited := slices.ContainsFunc(runs.OpenMounts, func(note workload.OpenMount) bool { return note.Backup == b.Name })
-		isSettled := slices.ContainsFunc(runs.Restored, func(note workload.Restored) bool { return note.Service == b.Service && note.At.After(b.Started) })
-		isVerified := slices.ContainsFunc(runs.RestoredMounts, func(note workload.RestoredMount) bool { return note.Service == b.Service && note.At.After(b.Started) })
-		if lacksRecord(inv, b) && !isAudited && !isSettled && !isVerified {
-			return fmt.Errorf("the record of the backup %s is missing or damaged", b.Name)
+		if lacksRecord(inv, b) && !isJudged(inv.Model, b) {
+			return fmt.Errorf("the record of the backup %s is missing or damaged: put it back into the store, or restore another backup of %s", b.Name, b.Service)
 		}
 	}
 	return nil
+}
+
+// isJudged reports whether a note concerns the replica that has moved. A restore of another replica says nothing about it.
+func isJudged(model *workload.Model, moved recovery.DataBackup) bool {
+	runs := model.Policy().Runs
+	place := workload.Placed{Service: moved.Service, NodeID: model.InPlaceOf(workload.Node{ID: moved.NodeID}).ID}
+	if slices.ContainsFunc(runs.OpenMounts, func(note workload.OpenMount) bool { return note.Backup == moved.Name }) {
+		return true
+	}
+	if slices.ContainsFunc(runs.Restored, func(note workload.Restored) bool { return note.Placed == place && note.At.After(moved.Started) }) {
+		return true
+	}
+	return slices.ContainsFunc(runs.RestoredMounts, func(note workload.RestoredMount) bool {
+		hasItsData := note.Service == moved.Service && note.From == volumes.NodeOf(moved.Name)
+		return (note.Placed == place || hasItsData) && note.At.After(moved.Started)
+	})
 }
 
 func lacksRecord(inv *inventory.Inventory, b recovery.DataBackup) bool {
