@@ -106,9 +106,6 @@ func Sync(ctx context.Context, h *host.Host, o Options) (*State, error) {
 	})
 	for _, s := range m.stores {
 		failed = errors.Join(failed, s.err)
-		if s.err != nil && !o.IsRoutine {
-			storeio.Forget(h.Config.StateDir)
-		}
 	}
 	return m.state(), failed
 }
@@ -145,11 +142,11 @@ func open(ctx context.Context, h *host.Host, o Options) (m *manager, err error) 
 		m.stores = append(m.stores, &store{Store: s})
 	}
 	m.eachStore(ctx, func(ctx context.Context, s *store) (err error) {
-		view := s.Store
+		view := storeio.Refresh
 		if m.IsRoutine {
-			view = storeio.Remember(view, h.Config.StateDir)
+			view = storeio.Remember
 		}
-		s.ledger, err = kit.Read(ctx, view, m.Cluster, m.config.Anchor)
+		s.ledger, err = kit.Read(ctx, view(s.Store, h.Config.StateDir), m.Cluster, m.config.Anchor)
 		return err
 	})
 	m.all = &kit.Ledger{Cluster: m.Cluster, Anchor: m.config.Anchor}

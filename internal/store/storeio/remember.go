@@ -25,7 +25,16 @@ const (
 // a copy in stateDir. Its first download is always real, which shows that the keys may still read. Errors of the copies cost only a
 // download. It is safe for concurrent use, also by several processes.
 func Remember(s snapshot.Store, stateDir string) snapshot.Store {
-	v := &remembering{Store: s, dir: rememberedIn(stateDir)}
+	return newRemembering(s, stateDir, true)
+}
+
+// Refresh returns a view of s whose downloads are all real. Each one renews the copy for Remember, or removes it if it fails.
+func Refresh(s snapshot.Store, stateDir string) snapshot.Store {
+	return newRemembering(s, stateDir, false)
+}
+
+func newRemembering(s snapshot.Store, stateDir string, usesCopies bool) *remembering {
+	v := &remembering{Store: s, dir: filepath.Join(stateDir, "listed"), usesCopies: usesCopies}
 	files, _ := os.ReadDir(v.dir) // there may be none
 	for _, f := range files {
 		if c := Copy(filepath.Join(v.dir, f.Name())); !c.isFresh(rememberFor) {
@@ -35,16 +44,10 @@ func Remember(s snapshot.Store, stateDir string) snapshot.Store {
 	return v
 }
 
-// Forget removes the copies, so that the next look meets the damage that a real download has found.
-func Forget(stateDir string) {
-	_ = os.RemoveAll(rememberedIn(stateDir)) // otherwise they expire
-}
-
-func rememberedIn(stateDir string) string { return filepath.Join(stateDir, "listed") }
-
 type remembering struct {
 	snapshot.Store
-	dir string
+	dir        string
+	usesCopies bool
 	// listed has a snapshot.Object for each name.
 	listed        sync.Map
 	hasDownloaded atomic.Bool
@@ -76,7 +79,7 @@ func (s *remembering) Get(ctx context.Context, name string) (io.ReadCloser, erro
 	o := listed.(snapshot.Object)
 	o.Name = s.URL() + " " + name // all stores share the directory
 	file := CopyOf(s.dir, o)
-	if data, isWhole := readSummed(file); isWhole && s.hasDownloaded.Swap(true) {
+	if data, isWhole := readSummed(file); isWhole && s.usesCopies && s.hasDownloaded.Swap(true) {
 		return io.NopCloser(bytes.NewReader(data)), nil
 	}
 

@@ -36,8 +36,7 @@ func TestRemember(t *testing.T) {
 	store := &countingStore{Store: bucket}
 	stateDir := t.TempDir()
 	put := func(name, text string) { require.NoError(t, bucket.Raw().Put(t.Context(), name, []byte(text))) }
-	look := func() (all string, err error) {
-		view := storeio.Remember(store, stateDir)
+	read := func(view snapshot.Store) (all string, err error) {
 		for o, listErr := range view.List(t.Context(), "") {
 			data, getErr := storeio.Get(t.Context(), view, o.Name, 100)
 			all += string(data)
@@ -45,6 +44,7 @@ func TestRemember(t *testing.T) {
 		}
 		return all, err
 	}
+	look := func() (string, error) { return read(storeio.Remember(store, stateDir)) }
 	want := func(when, text string, downloads int) {
 		t.Helper()
 		store.downloads = 0
@@ -70,8 +70,17 @@ func TestRemember(t *testing.T) {
 	want("partial copies", "aBc", 3)
 	eachCopy(func(path string) error { return os.Chtimes(path, time.Time{}, time.Now().Add(-61*time.Minute)) })
 	want("after an hour", "aBc", 3)
-	storeio.Forget(stateDir)
-	want("forgotten", "aBc", 3)
+	store.downloads = 0
+	if got, err := read(storeio.Refresh(store, stateDir)); err != nil || got != "aBc" || store.downloads != 3 {
+		t.Errorf("a refresh: got %q with %d downloads (%v)", got, store.downloads, err)
+	}
+	want("after a refresh", "aBc", 1)
+	store.err = errors.New("bit rot")
+	if _, err := read(storeio.Refresh(store, stateDir)); !errors.Is(err, store.err) {
+		t.Errorf("a refresh of damaged objects: %v", err)
+	}
+	store.err = nil
+	want("after a failed refresh", "aBc", 3)
 	require.NoError(t, bucket.Delete(t.Context(), "c"))
 	want("deleted", "aB", 1)
 
