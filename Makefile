@@ -83,7 +83,8 @@ SUITE    = exec $(BIN)/suite -go $(GO) -results '$(RESULTS)' -run '$(ONLY)' $(if
 suite:
 	$(GO) build -buildvcs=false -o $(BIN)/suite ./internal/dev/suite
 
-# Every end-to-end test, or those that ONLY and IN select. Two subjects run at a time, with up to four swarms each.
+# Every end-to-end test, or those that ONLY and IN select. The subject systemd runs first and alone, with up to three swarms.
+# Then two subjects run at a time, with up to four swarms each.
 # The subject data uses a current restic, and the rest uses Debian's. Then the quick tests of WITH_RESTIC run again with
 # the other one, even after a failure.
 DATA        := ./internal/dev/e2e/data

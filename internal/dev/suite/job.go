@@ -51,6 +51,8 @@ func (r *runner) goTest(ctx context.Context, j job, done []string) *exec.Cmd {
 	parallel := r.parallel
 	if j.Pass == resticPass {
 		env = append(env, tier.Variable+"=")
+	}
+	if j.Pass == resticPass || j.runsAlone() {
 		parallel = min(parallel, 3) // as in make test
 	}
 	if r.usesCurrentRestic(j) {

@@ -92,6 +92,9 @@ var longestFirst = []string{
 	"volume/restore", "volume/backup", "dev/packaging", "e2e/monitoring", "store/s3",
 }
 
+// runsAlone is true for the first package. Three of its swarms fill two cores, and with more load the agents miss their deadlines.
+func (j job) runsAlone() bool { return j.rank() == 0 }
+
 func (j job) rank() int {
 	for i, suffix := range longestFirst {
 		if strings.HasSuffix(j.Package, suffix) {

@@ -106,6 +106,9 @@ func (r *runner) runJobs(ctx context.Context, jobs []job) error {
 				cancel(fmt.Errorf("test %s: %w", j.name(""), err))
 			}
 		})
+		if j.runsAlone() {
+			running.Wait()
+		}
 	}
 	running.Wait()
 	return context.Cause(ctx)

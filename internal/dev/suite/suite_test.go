@@ -136,6 +136,20 @@ func TestEachPassHasItsRestic(t *testing.T) {
 	}
 }
 
+func TestSystemdRunsAlone(t *testing.T) {
+	enterProbe(t)
+	t.Setenv("ENDED", filepath.Join(t.TempDir(), "ended"))
+	for dir, script := range map[string]string{"e2e/systemd": "sleep 5; touch $ENDED", "e2e/data": "test -e $ENDED"} {
+		require.NoError(t, os.MkdirAll(dir, 0o755))
+		require.WriteFile(t, dir+"/order_test.go", `package order
+import ("os/exec"; "testing")
+func TestOrder(t *testing.T) {
+	if exec.Command("sh", "-c", "`+script+`").Run() != nil { t.Fail() }
+}`)
+	}
+	wantRun(t, "", "-p 2 ./e2e/...", true, "2 passed")
+}
+
 func TestOnlyAbandonedScratchIsRemoved(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	live, err := newScratch(t.Context())
