@@ -16,32 +16,40 @@ import (
 
 // findRemoved reports removed services that still have backups. newest has the newest backups.
 func (a *assessment) findRemoved(newest []*volumes.Backup) {
+	var removed []*volumes.Backup
+	isCounted, isRenamed := map[[2]string]bool{}, map[string]bool{}
+	for _, b := range volumes.NewestFirst(newest) {
+		series := [2]string{b.Service, b.NodeID}
+		if isCounted[series] || !a.inventory.IsRemoved(b) {
+			continue
+		}
+		isCounted[series] = true
+		removed = append(removed, b)
+		if a.findRenamed(b) {
+			isRenamed[b.Service] = true
+		}
+	}
+
 	var services []string
 	var bytes int64
-	remove := remedy.Cmd("swarmdr volume remove")
-	hasRenamed := false
-	isCounted := map[[2]string]bool{}
-	for _, b := range volumes.NewestFirst(newest) {
-		if series := [2]string{b.Service, b.NodeID}; !isCounted[series] && a.inventory.IsRemoved(b) {
-			isCounted[series] = true
-			if a.findRenamed(b) {
-				hasRenamed = true
-				continue
-			}
-			services = append(services, b.Subject().Name)
+	for _, b := range removed {
+		if name := b.Subject().Name; !isRenamed[name] { // volume remove takes all backups of a service, not only those of its image
+			services = append(services, name)
 			bytes += b.Bytes
 		}
 	}
-	if len(services) > 0 {
-		slices.Sort(services)
-		services = slices.Compact(services)
-		if hasRenamed { // the bare command would take their backups too
-			remove = remove.With(services...)
-		}
-		a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
-			listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).
-			Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remove))
+	if len(services) == 0 {
+		return
 	}
+	slices.Sort(services)
+	services = slices.Compact(services)
+	remove := remedy.Cmd("swarmdr volume remove")
+	if len(isRenamed) > 0 { // the bare command would take their backups too
+		remove = remove.With(services...)
+	}
+	a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
+		listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).
+		Fix(remedy.Say("To remove them, run %s, or set volumes.expire_removed", remove))
 }
 
 // findRenamed reports whether the stack of a removed service was deployed again under another name, and so with empty volumes.

@@ -182,7 +182,8 @@ func renameStack(t *testing.T, s *everydaySwarm) {
 	switchTo("shop", strings.TrimSuffix(deploy, "shop")+"store")
 	awaitFirstBackups(t, first, 2)
 	screen := first.follow(t, "swarmdr status --verbose")
-	way := content{names: []string{"store_db", "volume shop_pgdata on w1", "old name shop", "shop_db --into-service store_db"}, before: "volume remove shop_db"}
+	way := content{names: []string{"store_db", "volume shop_pgdata on w1", "old name shop", "shop_db --into-service store_db"},
+		before: "volume remove shop_db", never: []string{"volume remove shop_db shop_files"}}
 	way.check(t, "status", screen)
 
 	switchTo("store", deploy)

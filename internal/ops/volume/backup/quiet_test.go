@@ -27,7 +27,7 @@ func TestOrdinaryEvents(t *testing.T) {
 	for name, test := range map[string]func(*world){
 		"transient data": testTransientData, "database in a cache": testDatabaseInCache, "varying mount": testVaryingMount,
 		"retries": testRetries, "never had data": testNeverHadData, "containers": testHarmlessContainers,
-		"removed service": testRemovedService, "cached records": testCachedRecords, "priority": testPriority,
+		"removed service": testRemovedService, "renamed stack": testRenamedStack, "cached records": testCachedRecords, "priority": testPriority,
 	} {
 		tests[name] = func(t *testing.T) {
 			w := newWorld(t, "n1", "n2")
@@ -170,6 +170,35 @@ func testHarmlessContainers(w *world) {
 	w.WantStatus("cache=unprotected")
 	w.Write(n.VolumeDir(anonymous), files{"app.db": volumetest.Sqlite})
 	w.WantStatus("cache=unprotected anonymous-volume outside-container")
+}
+
+// The backup of an image must not lead to advice that removes the data of a renamed stack.
+func testRenamedStack(w *world) {
+	deployAs := func(stack string) {
+		w.DeployImage(stack+"_db", "db:1", "n1")
+		w.Edit(stack+"_db", func(s *workload.Service) {
+			s.Labels, s.Created = map[string]string{workload.StackLabel: stack}, time.Now()
+			s.Mounts = []workload.Mount{volumetest.VolumeAt(stack+"_data", "/data")}
+		})
+	}
+	w.BuildImage("n1", "db:1", "first")
+	deployAs("shop")
+	w.Write(w.Nodes["n1"].VolumeDir("shop_data"), files{"orders": "many"})
+	w.AddService("app")
+	w.BackUp("")
+	wantBackups(w, workload.ImageOf("shop_db").String(), 1)
+	w.RemoveService("shop_db")
+	w.RemoveService("app")
+	deployAs("store")
+
+	advice := map[string]string{}
+	for _, f := range w.Report().Problems() {
+		if f.Code == quorum.CodeDataUnused {
+			advice[f.Subject] = f.Text
+		}
+	}
+	w.WantText(advice["shop_db"], "swarmdr volume restore shop_db --into-service store_db")
+	w.WantText(advice[""], "`swarmdr volume remove app`")
 }
 
 func testRemovedService(w *world) {
