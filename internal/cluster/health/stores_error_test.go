@@ -6,18 +6,14 @@ import (
 	"net"
 	"testing"
 
-	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/store/storeio"
 )
 
 func TestDescribeUnlisted(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	_, refused := net.Dial("tcp", l.Addr().String())
+	_, refused := net.Dial("tcp", "127.0.0.1:1")
 	unlisted := fmt.Errorf("store s3://b: %w", storeio.ListError{URL: "s3://b", Err: refused})
 
-	if got, want := describeUnlisted(errors.Join(unlisted)), "the store s3://b cannot be read: connection refused at "+l.Addr().String(); got != want {
+	if got, want := describeUnlisted(errors.Join(unlisted)), "the store s3://b cannot be read: connection refused at 127.0.0.1:1"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := describeUnlisted(errors.Join(unlisted, errors.New("another store"))); got != "" {

@@ -131,11 +131,8 @@ func TestClientIsRefused(t *testing.T) {
 
 func TestNobodyAnswers(t *testing.T) {
 	s := newSwarm(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
 	client := s.client(s.identity(m2))
-	if _, err := client.Local(t.Context(), Peer{NodeID: m1, Addr: l.Addr().String()}); !errors.Is(err, ErrNoAgent) {
+	if _, err := client.Local(t.Context(), Peer{NodeID: m1, Addr: "127.0.0.1:1"}); !errors.Is(err, ErrNoAgent) {
 		t.Errorf("got %v", err)
 	}
 	for _, p := range []Peer{{NodeID: m1}, {Addr: "127.0.0.1:1"}, {NodeID: "x/../y", Addr: "127.0.0.1:1"}} {

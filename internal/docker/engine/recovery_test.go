@@ -33,9 +33,6 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 	l, err := net.Listen("unix", hung)
 	require.NoError(t, err)
 	defer l.Close()
-	port, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, port.Close())
 	for _, c := range []struct {
 		host    string
 		timeout time.Duration
@@ -44,7 +41,7 @@ func TestOwnDaemonIsStopped(t *testing.T) {
 		{"unix://" + left, tier.Timeout, true},
 		{"unix://" + filepath.Join(dir, "none"), tier.Timeout, true},
 		{"unix://" + hung, 200 * time.Millisecond, false},
-		{"tcp://" + port.Addr().String(), tier.Timeout, false},
+		{"tcp://127.0.0.1:1", tier.Timeout, false},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 		_, err := engine.OwnDaemon{Daemon: engine.Daemon{Client: connect(t, c.host, engine.Options{})}}.Status(ctx)

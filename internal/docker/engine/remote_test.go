@@ -55,7 +55,7 @@ func TestSSH(t *testing.T) {
 
 	c = connect(t, "ssh://root@"+addr+"/nonexistent.sock", engine.Options{SSHFlags: flags})
 	wantStatus(t, c, false)
-	c = connect(t, "ssh://root@"+freeAddr(t), engine.Options{SSHFlags: flags})
+	c = connect(t, "ssh://root@127.0.0.1:1", engine.Options{SSHFlags: flags})
 	wantStatus(t, c, false)
 }
 

@@ -83,7 +83,7 @@ printf '{"result":{}}\nWelcome to this host'; echo 'motd: Permission denied' >&2
 	if attempts := len(wordsIn(t, dir+"/attempts")); attempts != 1 {
 		t.Errorf("a failed login was tried %d times", attempts)
 	}
-	_, err := engine.InspectRemote(ctx, "ssh://root@"+freeAddr(t))
+	_, err := engine.InspectRemote(ctx, "ssh://root@127.0.0.1:1")
 	if _, ok := errors.AsType[engine.LoginError](err); ok || err == nil {
 		t.Errorf("a host that is down gives %v", err)
 	}

@@ -143,14 +143,14 @@ func TestDeliverFails(t *testing.T) {
 		{"redirects to itself", server(t, func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, r.URL.Path, http.StatusTemporaryRedirect)
 		}), "it redirects too many times"},
-		{"refused", "generic+http://127.0.0.1:" + freePort(t) + "/" + canary, "the connection was refused"},
+		{"refused", "generic+http://127.0.0.1:1/" + canary, "the connection was refused"},
 		{"unknown certificate", strings.Replace(tls.URL, "https", "generic+https", 1) + "/" + canary, "its certificate is not trusted"},
 		{"unknown certificate of ntfy", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary, "its certificate is not trusted"},
 		{"ntfy without TLS verification", strings.Replace(tls.URL, "https", "ntfy", 1) + "/" + canary + "?disabletlsverification=yes", "it answered 404"},
 		{"no TLS", strings.Replace(answers(200), "http:", "https:", 1), "it does not support TLS"},
 		{"closes", closesAfter(""), "it closed the connection"},
 		{"no HTTP", closesAfter(canary + "\r\n"), "the cause is unknown: check the URL"},
-		{"mail refused", "smtp://u:" + canary + "@127.0.0.1:" + freePort(t) + "/?from=a@b.c&to=d@e.f", "smtp 127.0.0.1: not delivered: the connection was refused"},
+		{"mail refused", "smtp://u:" + canary + "@127.0.0.1:1/?from=a@b.c&to=d@e.f", "smtp 127.0.0.1: not delivered: the connection was refused"},
 		{"mail without addresses", "smtp://u:" + canary + "@127.0.0.1/", "another URL format"},
 		{"a bad token", "telegram://" + canary + "@telegram?chats=1", "telegram: not delivered"},
 	} {

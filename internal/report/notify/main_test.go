@@ -48,7 +48,7 @@ func limited(t *testing.T) context.Context {
 	return ctx
 }
 
-// freePort returns a port without a listener.
+// freePort returns a port for a server. Any later listener may get it too, so a test that needs a refusal uses port 1.
 func freePort(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

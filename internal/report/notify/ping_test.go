@@ -81,7 +81,7 @@ func TestPingFails(t *testing.T) {
 		url, want string
 	}{
 		{time.Minute, s.URL + "/" + canary, "ping of nightly to 127.0.0.1: it answered 502 Bad Gateway"},
-		{time.Minute, "http://" + canary + ":" + canary + "@127.0.0.1:" + freePort(t) + "/" + canary, "ping of nightly to 127.0.0.1: the connection was refused"},
+		{time.Minute, "http://" + canary + ":" + canary + "@127.0.0.1:1/" + canary, "ping of nightly to 127.0.0.1: the connection was refused"},
 		{time.Second, hanging.URL + "/" + canary, "ping of nightly to 127.0.0.1: it did not answer in time"},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
