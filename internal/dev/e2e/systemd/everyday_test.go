@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/swarmdr/swarmdr/internal/dev/test/require"
 	"github.com/swarmdr/swarmdr/internal/dev/test/tier"
 )
 
@@ -75,29 +78,38 @@ var everydayGroups = []everydayGroup{
 
 // TestEveryday provokes the common troubles on three managers and a worker with PostgreSQL, set up as in the README.
 // Its operator waits for the alarm, runs `swarmdr status`, and types what is printed until status is ok.
+//
+// It runs alone, with two swarms at a time. Their agents read so often that three swarms saturate two slow cores, and then
+// status rightly reports nodes that do not answer in time.
 func TestEveryday(t *testing.T) {
 	tier.Need(t, tier.E2E)
-	t.Parallel()
+	var groups errgroup.Group
+	groups.SetLimit(2)
 	for _, group := range everydayGroups {
-		t.Run(group.name, func(t *testing.T) {
-			t.Parallel()
-			var s *everydaySwarm
-			for _, row := range group.rows {
-				t.Run(row.name, func(sub *testing.T) {
-					if s == nil {
-						s = startEverydaySwarm(t, group) // it outlives the row
-					}
-					isUsable := false
-					defer func() {
-						if !isUsable {
-							s.discard(sub)
-							s = nil
-						}
-					}()
-					row.run(sub, s)
-					isUsable = s.awaitCalm(sub)
-				})
+		groups.Go(func() error {
+			t.Run(group.name, group.run)
+			return nil
+		})
+	}
+	require.NoError(t, groups.Wait())
+}
+
+func (group everydayGroup) run(t *testing.T) {
+	var s *everydaySwarm
+	for _, row := range group.rows {
+		t.Run(row.name, func(sub *testing.T) {
+			if s == nil {
+				s = startEverydaySwarm(t, group) // it outlives the row
 			}
+			isUsable := false
+			defer func() {
+				if !isUsable {
+					s.discard(sub)
+					s = nil
+				}
+			}()
+			row.run(sub, s)
+			isUsable = s.awaitCalm(sub)
 		})
 	}
 }
