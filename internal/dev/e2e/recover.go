@@ -91,8 +91,20 @@ func (f *Fixture) RunRecovery(node, token string, flags, others []string) {
 	if status := f.On(node, "recover", "status"); status == out || regexp.MustCompile(`(?m)^  \[x\] .*\n`).ReplaceAllString(status, "") != out {
 		f.Errorf("status says\n%s\nand run said\n%s", status, out)
 	}
-	if again := f.On(node, run...); again != out {
-		f.Errorf("a second run said\n%s", again)
+	f.WantSameReport(node, run, out)
+}
+
+// WantSameReport repeats a finished recovery. While a worker is away, Swarm may move its tasks between the two runs, so the line that
+// counts a service's tasks may differ.
+func (f *Fixture) WantSameReport(node string, run []string, first string) {
+	f.Helper()
+	again := f.On(node, run...)
+	if f.AwayWorker != "" {
+		counts := regexp.MustCompile(`(?m)^Down +service \S+: It runs \d+ of .*\n`)
+		first, again = counts.ReplaceAllString(first, ""), counts.ReplaceAllString(again, "")
+	}
+	if again != first {
+		f.Errorf("a second run said\n%s\nafter\n%s", again, first)
 	}
 }
 

@@ -162,9 +162,7 @@ func (c *crash) strikeAll(k strike, some int) {
 	if strings.Contains(out, "[ ]") || !strings.Contains(out, "finished") {
 		c.Errorf("unfinished:\n%s", out)
 	}
-	if again := c.On(c.host, c.run...); again != out {
-		c.Errorf("a second run said\n%s\nafter\n%s", again, out)
-	}
+	c.WantSameReport(c.host, c.run, out)
 	c.wantNothingPrepared()
 	c.Unlock(c.host) // after the last step, unlocking is up to the operator
 	c.end()

@@ -78,9 +78,7 @@ func rejoinBroken(f *e2e.Fixture, broken string, flags []string) {
 	if strings.Contains(out, "[ ]") || !strings.Contains(out, "finished") {
 		f.Errorf("unfinished:\n%s", out)
 	}
-	if again := f.On(broken, run...); again != out {
-		f.Errorf("a second run said\n%s", again)
-	}
+	f.WantSameReport(broken, run, out)
 	f.Logf("%s", out)
 }
 
