@@ -103,6 +103,7 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	}
 	for _, o.Cluster = range clustersOf(copied) {
 		if !c.SkipVolumes && (isWhole || !o.At.IsZero()) {
+			o.IsInUse = c.backsUpTo(ctx, o.To, o.Cluster)
 			n, err := volumes.Copy(ctx, o)
 			copied[len(copied)-1].VolumeBackups += n
 			failed = errors.Join(failed, err)
@@ -111,6 +112,12 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 		}
 	}
 	return failed
+}
+
+// backsUpTo reports whether this host belongs to the cluster, and signs the records of its backups in that store.
+func (c *Catalog) backsUpTo(ctx context.Context, to snapshot.Store, cluster string) bool {
+	isTrusted := len(c.trusted) == 0 || slices.ContainsFunc(c.trusted, c.host.IsOwnSigner)
+	return isTrusted && c.host.IsOwnStore(to) && c.host.ClusterID(ctx) == cluster
 }
 
 func clustersOf(copied []Copied) (clusters []string) {

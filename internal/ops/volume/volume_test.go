@@ -33,7 +33,8 @@ func TestCases(t *testing.T) {
 		"emptied": testEmptied, "accepted": testAccepted, "varies": testVaries, "replaced": testReplaced, "moved": testMoved,
 		"stopped": testStopped, "dropped labels": testDroppedLabels, "dump and files": testDumpAndFiles, "unknown dump": testUnknownDump,
 		"hidden": testHidden, "shared": testShared, "lost pack": testLostPack, "slow dump": testSlowDump, "remove": testRemove,
-		"copy": testCopy, "d41151aa": testEarlierBackups, "second store": testSecondStore,
+		"copy": testCopy, "copy beside a first backup": testCopyBesideFirstBackup,
+		"d41151aa": testEarlierBackups, "second store": testSecondStore,
 		"sharers": testSharers, "replicas": testReplicas, "replaced host": testReplacedHost,
 	} {
 		tests[name] = func(t *testing.T) { test(newWorld(t, "n1", "n2")) }

@@ -26,6 +26,8 @@ import (
 type CopyOptions struct {
 	From, To snapshot.Store
 	Cluster  string
+	// IsInUse means that the nodes may begin a backup in To at any time. Their paths then stay free, so the records must change.
+	IsInUse bool
 	// At, if set, limits the records to those that a restore at this time uses. Their repositories are copied whole.
 	At time.Time
 	// Trusted are the signers whose records are copied. If it is empty, all are.
@@ -158,18 +160,51 @@ func (o CopyOptions) isOriginal(ctx context.Context, b *Backup) bool {
 	return err != nil || bytes.Equal(original, b.signed)
 }
 
-// copyRepository returns the path of the copy. If the node has created a repository of its own at the same
-// path of the destination, that one has another master key, so the copy gets another path.
-func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string, err error) {
+// choosePath returns where the copy of a repository belongs. A repository that the node creates in the destination has the same
+// path and another master key. restic takes no lock for that, and overwrites a config that has appeared meanwhile.
+func (o CopyOptions) choosePath(ctx context.Context, from string, config []byte) (string, error) {
+	beside := fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
+	there, err := storeio.Get(ctx, o.To, from+configObject, maxObject)
+	if err == nil && bytes.Equal(there, config) {
+		return from, nil
+	}
+	if err == nil {
+		return beside, nil
+	}
+	if !errors.Is(err, snapshot.ErrNotExist) {
+		return "", storeio.Error(o.To, err)
+	}
+	if !o.IsInUse || Predecessor(from) != "" { // a node begins with its first path
+		return from, nil
+	}
+	packs, err := list(ctx, o.To, from+"/data/")
+	if len(packs) > 0 { // the copy replaces a lost config, and no node creates one beside data
+		return from, nil
+	}
+	return beside, err
+}
+
+// checkConfig notices a node that has created its repository during the copy. A config has no checksum in its name.
+func (o CopyOptions) checkConfig(ctx context.Context, repository string, want []byte) error {
+	config, err := storeio.Get(ctx, o.To, repository+configObject, maxObject)
+	if err != nil {
+		return storeio.Error(o.To, err)
+	}
+	if !bytes.Equal(config, want) {
+		return storeio.Error(o.To, fmt.Errorf("a node has created %s during the copy: run the command again", repository))
+	}
+	return nil
+}
+
+// copyRepository returns the path of the copy.
+func (o CopyOptions) copyRepository(ctx context.Context, from string) (string, error) {
 	config, err := storeio.Get(ctx, o.From, from+configObject, maxObject)
 	if err != nil {
 		return "", storeio.Error(o.From, err)
 	}
-	to = from
-	if there, err := storeio.Get(ctx, o.To, from+configObject, maxObject); err == nil && !bytes.Equal(there, config) {
-		to = fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
-	} else if err != nil && !errors.Is(err, snapshot.ErrNotExist) {
-		return "", storeio.Error(o.To, err)
+	to, err := o.choosePath(ctx, from, config)
+	if err != nil {
+		return "", err
 	}
 	present, err := list(ctx, o.To, to+"/")
 	if err != nil {
@@ -204,7 +239,7 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (to string
 			return "", err
 		}
 	}
-	return to, nil
+	return to, o.checkConfig(ctx, to, config)
 }
 
 const progressInterval = 2 * time.Second
