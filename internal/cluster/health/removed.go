@@ -33,7 +33,7 @@ func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	var services []string
 	var bytes int64
 	for _, b := range removed {
-		if name := b.Subject().Name; !isRenamed[name] { // volume remove takes all backups of a service, not only those of its image
+		if name := b.Subject().Name; !isRenamed[name] { // volume remove deletes the backups of the data together with the image
 			services = append(services, name)
 			bytes += b.Bytes
 		}

@@ -38,6 +38,11 @@ func testCopyBesideFirstBackup(w *world) {
 		return err
 	}
 	w.WantError(copyToNewStore(false), "during the copy: run the command again")
+	_, err := volumes.Copy(w.Context(), volumes.CopyOptions{From: from, To: file.New(w.Store), Cluster: w.Cluster, Signer: w.Host.Signer})
+	require.NoError(w, err)
+	w.MustRestore("app", volumerestore.Options{KeepOld: true, Source: volume.Source{At: first}})
+	w.Want(dir, volumetest.Photos)
+	w.Write(dir, files{"second": "photo"})
 
 	require.NoError(w, copyToNewStore(true))
 	w.BackUp("")

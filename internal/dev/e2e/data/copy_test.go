@@ -18,7 +18,7 @@ func TestCopyBeforeFirstBackup(t *testing.T) {
 	wantRepositories := func(want int) {
 		t.Helper()
 		if found, _ := filepath.Glob(moved + "/volume-data/*/m1/*/data/*/*"); countRepositories(found) != want {
-			t.Errorf("the new store has the packs %q, want those of %d repositories", found, want)
+			t.Errorf("want %d repositories in the new store, which has the packs %q", want, found)
 		}
 	}
 	v.ImportShellImage()
