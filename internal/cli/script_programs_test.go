@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -110,6 +111,9 @@ func report(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
+// segmentSizeMutex guards wal.SegmentSizeBytes, because the scripts run in parallel.
+var segmentSizeMutex sync.Mutex
+
 // segments rewrites the log of a fixture's copy with the WAL package that dockerd uses, in segments of
 // 8 KiB instead of 64 MB. It names them $SEGMENT1, $SEGMENT2 and $SEGMENT3. There must be at least
 // three.
@@ -134,6 +138,8 @@ func segments(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func writeSegments(dir string, metadata []byte, state raftpb.HardState, entries []raftpb.Entry) error {
+	segmentSizeMutex.Lock()
+	defer segmentSizeMutex.Unlock()
 	defer func(size int64) { wal.SegmentSizeBytes = size }(wal.SegmentSizeBytes)
 	wal.SegmentSizeBytes = 8 << 10
 	w, err := wal.Create(zap.NewNop(), dir, metadata)
