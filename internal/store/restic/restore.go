@@ -40,7 +40,7 @@ func (r *Repository) Restore(ctx context.Context, id string, only []string, dir 
 	})
 }
 
-// removeContents keeps dir itself, whose SELinux label the files inherit.
+// removeContents keeps dir itself, because the caller syncs it meanwhile, and the files inherit its SELinux label.
 func removeContents(dir string) error {
 	entries, _ := os.ReadDir(dir) // restic may not have created it
 	for _, e := range entries {

@@ -68,7 +68,7 @@ func (r *Repository) verifyWithout(ctx context.Context, id string, only []string
 	for _, path := range omitted {
 		only = append(only, "!"+path)
 	}
-	if err := os.RemoveAll(dir); err != nil {
+	if err := removeContents(dir); err != nil {
 		return err
 	}
 	return r.restorePaths(ctx, id, only, dir)
