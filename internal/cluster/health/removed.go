@@ -30,11 +30,12 @@ func (a *assessment) findRemoved(newest []*volumes.Backup) {
 		}
 	}
 
-	var services []string
+	var services, subjects []string
 	var bytes int64
 	for _, b := range removed {
-		if name := b.Subject().Name; !isRenamed[name] { // volume remove deletes the backups of the data together with the image
+		if name := b.Subject().Name; !isRenamed[name] { // the image of a renamed service stays with its data
 			services = append(services, name)
+			subjects = append(subjects, b.Service)
 			bytes += b.Bytes
 		}
 	}
@@ -45,7 +46,7 @@ func (a *assessment) findRemoved(newest []*volumes.Backup) {
 	services = slices.Compact(services)
 	remove := remedy.Cmd("swarmdr volume remove")
 	if len(isRenamed) > 0 { // the bare command would take their backups too
-		remove = remove.With(services...)
+		remove = remove.With(slices.Compact(slices.Sorted(slices.Values(subjects)))...)
 	}
 	a.Findings.Add(quorum.StatusOK, quorum.CodeDataUnused, "", "the removed %s still %s backups, the newest with %s of data",
 		listServices(services), words.Plural(len(services), "has", "have"), units.Size(bytes)).

@@ -185,9 +185,11 @@ func testRenamedStack(w *world) {
 	deployAs("shop")
 	w.Write(w.Nodes["n1"].VolumeDir("shop_data"), files{"orders": "many"})
 	w.AddService("app")
+	w.DeployImage("web", "db:1", "n1")
 	w.BackUp("")
 	wantBackups(w, workload.ImageOf("shop_db").String(), 1)
 	w.RemoveService("shop_db")
+	w.RemoveService("web")
 	w.RemoveService("app")
 	deployAs("store")
 
@@ -198,7 +200,12 @@ func testRenamedStack(w *world) {
 		}
 	}
 	w.WantText(advice["shop_db"], "swarmdr volume restore shop_db --into-service store_db")
-	w.WantText(advice[""], "`swarmdr volume remove app`")
+	w.WantText(advice[""], "`swarmdr volume remove _image.web app`")
+	selected, err := w.Open().RemoveSelected(w.Context(), volume.RemoveOptions{Services: []string{"_image.web", "app"}, Progress: w.Progress})
+	w.WantError(err, "needs a confirmation")
+	if len(selected) != 2 {
+		w.Errorf("the advice selects %+v, want the image of web and the data of app", selected)
+	}
 }
 
 func testRemovedService(w *world) {
