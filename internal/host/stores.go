@@ -62,12 +62,6 @@ func (h *Host) StoreConfigs() []config.Store {
 	return chosen
 }
 
-// IsOwnStore reports whether this host's configuration has the store. A kit and the options do not count.
-func (h *Host) IsOwnStore(s snapshot.Store) bool {
-	_, found := h.WithoutKit().configured(s.URL())
-	return found
-}
-
 // NamesStores reports whether this host has other stores than the default one, or names that one in its configuration.
 func (h *Host) NamesStores() bool {
 	if !slices.Equal(h.StoreConfigs(), config.Default().Stores) {

@@ -96,6 +96,9 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	o.From = c.store
 	o.Trusted = c.trusted
 	o.Signer = c.host.Signer
+	if o.Recipients == nil {
+		o.Signer = func() (string, error) { return c.trustedSigner(ctx, o.Cluster) }
+	}
 	o.Progress = c.Progress
 	isWhole := len(refs) == 0 || refs[0] == snapshot.Latest
 	if !isWhole && copied[0].isProtected {
@@ -103,7 +106,6 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	}
 	for _, o.Cluster = range clustersOf(copied) {
 		if !c.SkipVolumes && (isWhole || !o.At.IsZero()) {
-			o.IsInUse = c.backsUpTo(ctx, o.To, o.Cluster)
 			n, err := volumes.Copy(ctx, o)
 			copied[len(copied)-1].VolumeBackups += n
 			failed = errors.Join(failed, err)
@@ -114,10 +116,12 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	return failed
 }
 
-// backsUpTo reports whether this host belongs to the cluster, and signs the records of its backups in that store.
-func (c *Catalog) backsUpTo(ctx context.Context, to snapshot.Store, cluster string) bool {
-	isTrusted := len(c.trusted) == 0 || slices.ContainsFunc(c.trusted, c.host.IsOwnSigner)
-	return isTrusted && c.host.IsOwnStore(to) && c.host.ClusterID(ctx) == cluster
+// trustedSigner returns the key for a record that a plain copy must change. No restore would use a record that a stranger has signed.
+func (c *Catalog) trustedSigner(ctx context.Context, cluster string) (string, error) {
+	if len(c.trusted) == 0 || slices.ContainsFunc(c.trusted, c.host.IsOwnSigner) || c.host.ClusterID(ctx) == cluster {
+		return c.host.Signer()
+	}
+	return "", errors.New("the node already has backups in the target, so a trusted host must sign the copies: run the command on a manager of that swarm")
 }
 
 func clustersOf(copied []Copied) (clusters []string) {

@@ -33,7 +33,8 @@ func TestCases(t *testing.T) {
 		"emptied": testEmptied, "accepted": testAccepted, "varies": testVaries, "replaced": testReplaced, "moved": testMoved,
 		"stopped": testStopped, "dropped labels": testDroppedLabels, "dump and files": testDumpAndFiles, "unknown dump": testUnknownDump,
 		"hidden": testHidden, "shared": testShared, "lost pack": testLostPack, "slow dump": testSlowDump, "remove": testRemove,
-		"copy": testCopy, "copy beside a first backup": testCopyBesideFirstBackup,
+		"copy": testCopy, "copy during a creation": testCopyDuringCreation, "backup before a copied key": copyAroundFirstBackup("/keys/"),
+		"backup before a copied config": copyAroundFirstBackup("/config"), "backup before a copied pack": copyAroundFirstBackup("/data/"),
 		"d41151aa": testEarlierBackups, "second store": testSecondStore,
 		"sharers": testSharers, "replicas": testReplicas, "replaced host": testReplacedHost,
 	} {

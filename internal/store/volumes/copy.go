@@ -26,8 +26,6 @@ import (
 type CopyOptions struct {
 	From, To snapshot.Store
 	Cluster  string
-	// IsInUse means that the nodes may begin a backup in To at any time. Their paths then stay free, so the records must change.
-	IsInUse bool
 	// At, if set, limits the records to those that a restore at this time uses. Their repositories are copied whole.
 	At time.Time
 	// Trusted are the signers whose records are copied. If it is empty, all are.
@@ -160,76 +158,33 @@ func (o CopyOptions) isOriginal(ctx context.Context, b *Backup) bool {
 	return err != nil || bytes.Equal(original, b.signed)
 }
 
-// choosePath returns where the copy of a repository belongs. A repository that the node creates in the destination has the same
-// path and another master key. restic takes no lock for that, and overwrites a config that has appeared meanwhile.
-func (o CopyOptions) choosePath(ctx context.Context, from string, config []byte) (string, error) {
-	beside := fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
-	there, err := storeio.Get(ctx, o.To, from+configObject, maxObject)
-	if err == nil && bytes.Equal(there, config) {
-		return from, nil
-	}
-	if err == nil {
-		return beside, nil
-	}
-	if !errors.Is(err, snapshot.ErrNotExist) {
-		return "", storeio.Error(o.To, err)
-	}
-	if !o.IsInUse || Predecessor(from) != "" { // a node begins with its first path
-		return from, nil
-	}
-	packs, err := list(ctx, o.To, from+"/data/")
-	if len(packs) > 0 { // the copy replaces a lost config, and no node creates one beside data
-		return from, nil
-	}
-	return beside, err
-}
+// errTaken means that a path has the config of another repository, which has another master key.
+var errTaken = errors.New("it has another config")
 
-// checkConfig notices a node that has created its repository during the copy. A config has no checksum in its name.
-func (o CopyOptions) checkConfig(ctx context.Context, repository string, want []byte) error {
-	config, err := storeio.Get(ctx, o.To, repository+configObject, maxObject)
-	if err != nil {
-		return storeio.Error(o.To, err)
-	}
-	if !bytes.Equal(config, want) {
-		return storeio.Error(o.To, fmt.Errorf("a node has created %s during the copy: run the command again", repository))
-	}
-	return nil
-}
-
-// copyRepository returns the path of the copy.
+// copyRepository returns the path of the copy. That is another one if the node has created a repository of its own in the destination.
 func (o CopyOptions) copyRepository(ctx context.Context, from string) (string, error) {
 	config, err := storeio.Get(ctx, o.From, from+configObject, maxObject)
 	if err != nil {
 		return "", storeio.Error(o.From, err)
 	}
-	to, err := o.choosePath(ctx, from, config)
+	to := from
+	present, err := o.claim(ctx, from, to, config)
+	if errors.Is(err, errTaken) {
+		to = fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
+		present, err = o.claim(ctx, from, to, config)
+	}
 	if err != nil {
 		return "", err
-	}
-	present, err := list(ctx, o.To, to+"/")
-	if err != nil {
-		return "", err
-	}
-	if present[to+damagedMarker] > 0 {
-		return "", storeio.Error(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
 	}
 	// A backup writes packs, then their index, and then its snapshot. Listing in the reverse order and
 	// copying in that order gives a consistent repository even while backups run. A prune deletes an index file before
 	// its packs. One listing can miss both that file and its replacement, so the index is listed twice.
+	// A new key is copied again, because a node that has lost the claim may have removed it.
 	var batches []map[string]int64
-	for _, prefix := range []string{"/snapshots/", "/index/", "/index/", "/data/", configObject, keysDir} {
-		names, err := list(ctx, o.From, from+prefix)
+	for _, prefix := range []string{"/snapshots/", "/index/", "/index/", "/data/", keysDir} {
+		names, err := o.listMissing(ctx, from, to, prefix, present)
 		if err != nil {
 			return "", err
-		}
-		maps.DeleteFunc(names, func(name string, size int64) bool {
-			return present[to+name[len(from):]] == size || (!IsNamedByHash(name) && name != from+configObject)
-		})
-		if prefix == keysDir && KeyHint(ctx, o.From, from) != "" { // one intact key is enough
-			maps.DeleteFunc(names, func(name string, _ int64) bool {
-				key, err := ReadKey(ctx, o.From, from, path.Base(name))
-				return err == nil && key.ID == ""
-			})
 		}
 		batches = append(batches, names)
 	}
@@ -239,7 +194,77 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (string, e
 			return "", err
 		}
 	}
-	return to, o.checkConfig(ctx, to, config)
+	return to, o.checkConfig(ctx, to, config) // a store without conditional writes may have let a node overwrite it
+}
+
+// claim gives a path the keys and the config of a repository, unless it has them, and returns what it had before.
+// A node may create its own repository there at the same time. The first config wins, and the other side removes its keys.
+func (o CopyOptions) claim(ctx context.Context, from, to string, config []byte) (present map[string]int64, err error) {
+	if err := o.checkConfig(ctx, to, config); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
+		return nil, err
+	}
+	if present, err = list(ctx, o.To, to+"/"); err != nil {
+		return nil, err
+	}
+	if present[to+damagedMarker] > 0 {
+		return nil, storeio.Error(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
+	}
+	if present[to+configObject] > 0 {
+		return present, o.checkConfig(ctx, to, config)
+	}
+	keys, err := o.listMissing(ctx, from, to, keysDir, present)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.copyObjects(ctx, keys, from, to, func(int64) {}); err != nil {
+		return nil, err
+	}
+	err = storeio.PutVerified(ctx, o.To, to+configObject, config, maxObject)
+	if !errors.Is(err, snapshot.ErrExist) {
+		return present, err
+	}
+	taken := o.checkConfig(ctx, to, config)
+	if taken == nil { // another run of the same copy needs the same keys
+		return present, nil
+	}
+	if !errors.Is(taken, errTaken) {
+		return nil, errors.Join(err, taken)
+	}
+	for name := range keys {
+		if err := o.To.Delete(ctx, to+name[len(from):]); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
+			return nil, storeio.Error(o.To, err)
+		}
+	}
+	return nil, taken
+}
+
+func (o CopyOptions) checkConfig(ctx context.Context, repository string, want []byte) error {
+	config, err := storeio.Get(ctx, o.To, repository+configObject, maxObject)
+	if err != nil {
+		return storeio.Error(o.To, err)
+	}
+	if !bytes.Equal(config, want) {
+		return storeio.Error(o.To, fmt.Errorf("%s: %w", repository, errTaken))
+	}
+	return nil
+}
+
+// listMissing returns the objects in one directory of a repository that its copy lacks.
+func (o CopyOptions) listMissing(ctx context.Context, from, to, dir string, present map[string]int64) (map[string]int64, error) {
+	names, err := list(ctx, o.From, from+dir)
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(names, func(name string, size int64) bool {
+		return present[to+name[len(from):]] == size || !IsNamedByHash(name)
+	})
+	if dir == keysDir && KeyHint(ctx, o.From, from) != "" { // one intact key is enough
+		maps.DeleteFunc(names, func(name string, _ int64) bool {
+			key, err := ReadKey(ctx, o.From, from, path.Base(name))
+			return err == nil && key.ID == ""
+		})
+	}
+	return names, nil
 }
 
 const progressInterval = 2 * time.Second

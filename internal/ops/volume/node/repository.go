@@ -1,10 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/store/file"
 	"github.com/swarmdr/swarmdr/internal/store/restic"
 	"github.com/swarmdr/swarmdr/internal/store/s3"
+	"github.com/swarmdr/swarmdr/internal/store/storeio"
 	"github.com/swarmdr/swarmdr/internal/store/volumes"
 	"github.com/swarmdr/swarmdr/internal/sys/durable"
 	"github.com/swarmdr/swarmdr/internal/sys/errkind"
@@ -145,26 +146,41 @@ func (b *backup) initOnce(ctx context.Context, r *repository) error {
 
 var errLockedKey = fmt.Errorf("%w: only a locked key file is left of it", restic.ErrDamaged)
 
+// initialize creates the repository on disk and uploads it. restic would overwrite a config that a copy has written during
+// the seconds that it needs for the key. With credentials that are limited to a prefix, it may also be unable to create one: version 0.14
+// asks whether the bucket exists, and later ones need a 404 for the missing config.
 func (b *backup) initialize(ctx context.Context, r *repository) error {
-	err := r.create(ctx, func() error {
-		b.step("creating the repository in %s", r.store.URL())
-		return r.Init(ctx)
-	})
-	if _, isDirectory := r.store.(*file.Store); err == nil || isDirectory || errors.Is(err, restic.ErrDamaged) {
+	if isCreated, err := r.isCreated(ctx); isCreated || err != nil {
 		return err
 	}
-	if uploadErr := r.create(ctx, func() error { return initByUpload(ctx, r.withoutLocks(), *r.Repository) }); uploadErr != nil {
-		return errors.Join(err, uploadErr)
+	b.step("creating the repository in %s", r.store.URL())
+	local := *r.Repository
+	dir := filepath.Join(r.CacheDir, "init")
+	local.Backend = restic.Backend{URL: dir}
+	defer durable.Remove(dir) //nolint:errcheck // it has only an encrypted key, and the next call removes it
+	if err := durable.Remove(dir); err != nil {
+		return err
 	}
-	return nil
+	if err := local.Init(ctx); err != nil {
+		return err
+	}
+	err := r.create(ctx, func() error { return r.upload(ctx, os.DirFS(dir)) })
+	if errors.Is(err, snapshot.ErrExist) { // either a copy was faster, or versitygw takes a deleted config for an existing one
+		return r.create(ctx, func() error { return r.Init(ctx) })
+	}
+	return err
+}
+
+func (r *repository) isCreated(ctx context.Context) (_ bool, err error) {
+	if r.exists, err = exists(ctx, r.store, r.Path+"/config"); r.exists || err != nil {
+		return r.exists, err
+	}
+	return false, r.checkConfig(ctx) // a new key would make the data that is there unreadable
 }
 
 // create calls initialize unless the repository exists.
-func (r *repository) create(ctx context.Context, initialize func() error) (err error) {
-	if r.exists, err = exists(ctx, r.store, r.Path+"/config"); r.exists || err != nil {
-		return err
-	}
-	if err := r.checkConfig(ctx); err != nil { // a new key would make the data that is there unreadable
+func (r *repository) create(ctx context.Context, initialize func() error) error {
+	if isCreated, err := r.isCreated(ctx); isCreated || err != nil {
 		return err
 	}
 	// An interrupted creation leaves a key that would not match the new config.
@@ -182,29 +198,28 @@ func (r *repository) create(ctx context.Context, initialize func() error) (err e
 	return initialize()
 }
 
-// initByUpload creates the repository on disk and uploads it. With credentials that are limited to a prefix, restic may
-// be unable to create one: version 0.14 asks whether the bucket exists, and later ones need a 404 for the missing config.
-func initByUpload(ctx context.Context, store snapshot.Store, r restic.Repository) error {
-	dir := filepath.Join(r.CacheDir, "init")
-	if err := durable.Remove(dir); err != nil {
-		return err
-	}
-	defer durable.Remove(dir) //nolint:errcheck // it has only an encrypted key, and the next call removes it
-	r.Backend = restic.Backend{URL: dir}
-	if err := r.Init(ctx); err != nil {
-		return err
-	}
-	keys, _ := fs.Glob(os.DirFS(dir), r.Path+"/keys/*") // the pattern is valid
-	for _, name := range append(keys, r.Path+"/config") {
-		data, err := fs.ReadFile(os.DirFS(dir), name)
-		if err == nil {
-			err = store.Put(ctx, name, func(w io.Writer) error { _, err := w.Write(data); return err })
-		}
+// upload stores the key and the config of a new repository. It removes the key again if there is another config.
+func (r *repository) upload(ctx context.Context, local fs.FS) error {
+	store := r.withoutLocks()
+	put := func(name string) error {
+		data, err := fs.ReadFile(local, name)
 		if err != nil {
 			return err
 		}
+		return storeio.Put(ctx, store, name, data)
 	}
-	return nil
+	keys, _ := fs.Glob(local, r.Path+keyDir+"*") // the pattern is valid
+	if len(keys) != 1 {
+		return fmt.Errorf("restic has created %d keys for %s", len(keys), r.Path)
+	}
+	if err := put(keys[0]); err != nil {
+		return err
+	}
+	err := put(r.Path + "/config")
+	if errors.Is(err, snapshot.ErrExist) {
+		return cmp.Or(store.Delete(ctx, keys[0]), err)
+	}
+	return err
 }
 
 func exists(ctx context.Context, store snapshot.Store, prefix string) (bool, error) {
