@@ -46,6 +46,7 @@ func copyAroundFirstBackup(part string) func(*world) {
 // The copy runs while restic derives the key of the node's repository, which takes it over a second.
 func testCopyDuringCreation(w *world) {
 	wantBothAfterMove(w, func(o volumes.CopyOptions) {
+		w.Nodes["n1"].Host.Config.Volumes.Restic = "" // the tests' wrapper derives a cheap key
 		copied := make(chan error, 1)
 		copyLater := func() {
 			time.Sleep(500 * time.Millisecond)

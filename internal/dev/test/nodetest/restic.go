@@ -85,7 +85,7 @@ func HandleResticInit() {
 // initRepository follows the section "Keys, Encryption and MAC" of restic's design document.
 func initRepository(dir, passwordFile string) error {
 	if !filepath.IsAbs(dir) {
-		return errors.New("this is no directory") // the node then creates the repository in one, and uploads it
+		return errors.New("this is no directory")
 	}
 	password, err := os.ReadFile(passwordFile)
 	if err != nil {
