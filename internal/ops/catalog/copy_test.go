@@ -78,3 +78,21 @@ func TestCopyDuringPrune(t *testing.T) {
 		})
 	}
 }
+
+func TestCopySignsOnlyWithATrustedKey(t *testing.T) {
+	t.Setenv("DOCKER_HOST", "unix://"+t.TempDir()+"/none.sock")
+	_, other, err := snapshot.GenerateSigner("m1")
+	require.NoError(t, err)
+	c := &Catalog{host: host.New(config.Config{StateDir: t.TempDir()}, host.Options{}), trusted: []string{other}}
+	signer, err := c.host.Signer()
+	require.NoError(t, err)
+	if _, err := c.trustedSigner(t.Context(), "cluster"); err == nil || !strings.Contains(err.Error(), "on a manager") {
+		t.Errorf("got %v, want the advice to use a manager", err)
+	}
+
+	own, err := snapshot.VerifierOf(signer)
+	require.NoError(t, err)
+	c.trusted = append(c.trusted, own)
+	_, err = c.trustedSigner(t.Context(), "cluster")
+	require.NoError(t, err)
+}
