@@ -178,16 +178,21 @@ func (r *repository) isCreated(ctx context.Context) (_ bool, err error) {
 	return false, r.checkConfig(ctx) // a new key would make the data that is there unreadable
 }
 
-// create calls initialize unless the repository exists.
+// create calls initialize unless the repository exists. An interrupted creation leaves a key that would not match the new config.
+// The keys are listed before the look for a config, so that none is taken from a copy that has finished meanwhile.
 func (r *repository) create(ctx context.Context, initialize func() error) error {
+	var stale []string
+	for key, err := range r.store.List(ctx, r.Path+keyDir) {
+		if err != nil {
+			return err
+		}
+		stale = append(stale, key.Name)
+	}
 	if isCreated, err := r.isCreated(ctx); isCreated || err != nil {
 		return err
 	}
-	// An interrupted creation leaves a key that would not match the new config.
-	for old, err := range r.store.List(ctx, r.Path+keyDir) {
-		if err == nil {
-			err = r.store.Delete(ctx, old.Name)
-		}
+	for _, name := range stale {
+		err := r.store.Delete(ctx, name)
 		if errors.Is(err, snapshot.ErrLocked) {
 			return errLockedKey
 		}
