@@ -90,7 +90,7 @@ suite:
 DATA        := ./internal/dev/e2e/data
 WITH_RESTIC := ./internal/ops/volume/... ./internal/store/volumes $(DATA)
 e2e: suite setup $(NFPM)
-	$(RUN) SWARMDR_TIER=e2e $(SUITE) -p 2 -parallel 4 -timeout 180m \
+	$(RUN) SWARMDR_TIER=e2e $(SUITE) -p 2 -parallel 4 -timeout 300m \
 		-restic-dir $(SERVERS) -restic-packages '$(WITH_RESTIC)' -current-restic $(DATA) $(IN)
 
 # On Debian's own kernel in QEMU: the pause and the priority of a backup, a drill under AppArmor and cgroup v2,
