@@ -89,7 +89,7 @@ is kept. Restore it, or check the data and run the command again with --accept.
 	o.AddFlags(c, withEngine)
 	out.AddFlags(c)
 	c.Flags().BoolVar(&backup.Accept, "accept", false, "take the current data of the named services as good, so that older backups can expire")
-	c.Flags().BoolVar(&backup.ReadData, "read-data", false, "read all data of each repository to check it, and not a sample")
+	c.Flags().BoolVar(&backup.ReadData, "read-data", false, "read all data of each node's current repository to check it, and not a sample")
 	c.Flags().BoolVar(&backup.Repair, "repair", false, "first rebuild the index of each damaged repository, and read all its data")
 	c.Flags().BoolVar(&backup.AllowShrink, "allow-shrink", false, "let the retention remove more than half of the backups of a service on a node")
 	return c
