@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -158,21 +157,13 @@ func (o CopyOptions) isOriginal(ctx context.Context, b *Backup) bool {
 	return err != nil || bytes.Equal(original, b.signed)
 }
 
-// errTaken means that a path has the config of another repository, which has another master key.
-var errTaken = errors.New("it has another config")
-
 // copyRepository returns the path of the copy. That is another one if the node has created a repository of its own in the destination.
 func (o CopyOptions) copyRepository(ctx context.Context, from string) (string, error) {
 	config, err := storeio.Get(ctx, o.From, from+configObject, maxObject)
 	if err != nil {
 		return "", storeio.Error(o.From, err)
 	}
-	to := from
-	present, err := o.claim(ctx, from, to, config)
-	if errors.Is(err, errTaken) {
-		to = fmt.Sprintf("%s%.4x", from, sha256.Sum256(config))
-		present, err = o.claim(ctx, from, to, config)
-	}
+	to, present, err := o.claimPath(ctx, from, config)
 	if err != nil {
 		return "", err
 	}
@@ -194,59 +185,11 @@ func (o CopyOptions) copyRepository(ctx context.Context, from string) (string, e
 			return "", err
 		}
 	}
-	return to, o.checkConfig(ctx, to, config) // a store without conditional writes may have let a node overwrite it
-}
-
-// claim gives a path the keys and the config of a repository, unless it has them, and returns what it had before.
-// A node may create its own repository there at the same time. The first config wins, and the other side removes its keys.
-func (o CopyOptions) claim(ctx context.Context, from, to string, config []byte) (present map[string]int64, err error) {
-	if err := o.checkConfig(ctx, to, config); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
-		return nil, err
+	err = o.checkConfig(ctx, to, config)
+	if errors.Is(err, errTaken) { // possible in a store without conditional writes
+		return "", fmt.Errorf("%w, because a node has replaced it during the copy. Run the command again", err)
 	}
-	if present, err = list(ctx, o.To, to+"/"); err != nil {
-		return nil, err
-	}
-	if present[to+damagedMarker] > 0 {
-		return nil, storeio.Error(o.To, fmt.Errorf("%s: %w", to, restic.ErrDamaged))
-	}
-	if present[to+configObject] > 0 {
-		return present, o.checkConfig(ctx, to, config)
-	}
-	keys, err := o.listMissing(ctx, from, to, keysDir, present)
-	if err != nil {
-		return nil, err
-	}
-	if err := o.copyObjects(ctx, keys, from, to, func(int64) {}); err != nil {
-		return nil, err
-	}
-	err = storeio.PutVerified(ctx, o.To, to+configObject, config, maxObject)
-	if !errors.Is(err, snapshot.ErrExist) {
-		return present, err
-	}
-	taken := o.checkConfig(ctx, to, config)
-	if taken == nil { // another run of the same copy needs the same keys
-		return present, nil
-	}
-	if !errors.Is(taken, errTaken) {
-		return nil, errors.Join(err, taken)
-	}
-	for name := range keys {
-		if err := o.To.Delete(ctx, to+name[len(from):]); err != nil && !errors.Is(err, snapshot.ErrNotExist) {
-			return nil, storeio.Error(o.To, err)
-		}
-	}
-	return nil, taken
-}
-
-func (o CopyOptions) checkConfig(ctx context.Context, repository string, want []byte) error {
-	config, err := storeio.Get(ctx, o.To, repository+configObject, maxObject)
-	if err != nil {
-		return storeio.Error(o.To, err)
-	}
-	if !bytes.Equal(config, want) {
-		return storeio.Error(o.To, fmt.Errorf("%s: %w", repository, errTaken))
-	}
-	return nil
+	return to, err
 }
 
 // listMissing returns the objects in one directory of a repository that its copy lacks.
