@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
@@ -96,15 +97,15 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	o.From = c.store
 	o.Trusted = c.trusted
 	o.Signer = c.host.Signer
-	if o.Recipients == nil {
-		o.Signer = func() (string, error) { return c.trustedSigner(ctx, o.Cluster) }
-	}
 	o.Progress = c.Progress
 	isWhole := len(refs) == 0 || refs[0] == snapshot.Latest
 	if !isWhole && copied[0].isProtected {
 		o.At = copied[0].Name.Time()
 	}
 	for _, o.Cluster = range clustersOf(copied) {
+		if o.Recipients == nil {
+			o.Signer = sync.OnceValues(func() (string, error) { return c.trustedSigner(ctx, o.To, o.Cluster) })
+		}
 		if !c.SkipVolumes && (isWhole || !o.At.IsZero()) {
 			n, err := volumes.Copy(ctx, o)
 			copied[len(copied)-1].VolumeBackups += n
@@ -116,12 +117,24 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	return failed
 }
 
-// trustedSigner returns the key for a record that a plain copy must change. No restore would use a record that a stranger has signed.
-func (c *Catalog) trustedSigner(ctx context.Context, cluster string) (string, error) {
-	if len(c.trusted) == 0 || slices.ContainsFunc(c.trusted, c.host.IsOwnSigner) || c.host.ClusterID(ctx) == cluster {
-		return c.host.Signer()
+var errUntrustedHost = errors.New("the node already has backups in the target, so the copies must be signed again, and the recovery kit " +
+	"does not trust this host: run the command with --kit on a manager that `swarmdr kit check` lists as trusted")
+
+// trustedSigner returns the key for a record that a plain copy must change. A recovery from the target uses the record
+// only if the kit's records in that store trust the key.
+func (c *Catalog) trustedSigner(ctx context.Context, to snapshot.Store, cluster string) (string, error) {
+	anchor := c.host.Config.Kit.Anchor // it is newer than the anchor of a kit that has been replaced
+	if k := c.host.Kit(); k != nil {
+		anchor = cmp.Or(anchor, k.Verifier())
 	}
-	return "", errors.New("the node already has backups in the target, so a trusted host must sign the copies: run the command on a manager of that swarm")
+	ledger, err := kit.Read(ctx, to, cluster, anchor)
+	if err != nil {
+		return "", err
+	}
+	if hasKit := len(ledger.Records) > 0; hasKit && !slices.ContainsFunc(ledger.Trusted(), c.host.IsOwnSigner) {
+		return "", errUntrustedHost
+	}
+	return c.host.Signer()
 }
 
 func clustersOf(copied []Copied) (clusters []string) {

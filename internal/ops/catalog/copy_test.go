@@ -14,6 +14,7 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
+	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -80,19 +81,45 @@ func TestCopyDuringPrune(t *testing.T) {
 }
 
 func TestCopySignsOnlyWithATrustedKey(t *testing.T) {
-	t.Setenv("DOCKER_HOST", "unix://"+t.TempDir()+"/none.sock")
-	_, other, err := snapshot.GenerateSigner("m1")
-	require.NoError(t, err)
-	c := &Catalog{host: host.New(config.Config{StateDir: t.TempDir()}, host.Options{}), trusted: []string{other}}
-	signer, err := c.host.Signer()
-	require.NoError(t, err)
-	if _, err := c.trustedSigner(t.Context(), "cluster"); err == nil || !strings.Contains(err.Error(), "on a manager") {
-		t.Errorf("got %v, want the advice to use a manager", err)
+	endorsed, revoked := []kit.Kind{kit.Endorsement}, []kit.Kind{kit.Endorsement, kit.Revocation}
+	for name, test := range map[string]struct {
+		hasKit, knowsAnchor bool
+		aboutHost           []kit.Kind
+		want                error
+	}{
+		"a swarm without a kit":                 {},
+		"a manager that only the target trusts": {true, true, endorsed, nil},
+		"a revoked manager":                     {true, true, revoked, errUntrustedHost},
+		"a worker":                              {true, true, nil, errUntrustedHost},
+		"a host that has not seen the kit":      {true, false, nil, errUntrustedHost},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, to := t.Context(), file.New(t.TempDir())
+			anchor, verifier, err := snapshot.GenerateSigner("kit")
+			require.NoError(t, err)
+			cfg := config.Config{StateDir: t.TempDir()}
+			if test.knowsAnchor {
+				cfg.Kit.Anchor = verifier
+			}
+			c := &Catalog{host: host.New(cfg, host.Options{})}
+			own, err := c.host.OwnSigner()
+			require.NoError(t, err)
+			ledger, err := kit.Read(ctx, to, "cluster", verifier)
+			require.NoError(t, err)
+			put := func(kind kit.Kind, subject string) {
+				record, err := kit.Author{Cluster: "cluster", Key: anchor}.Sign(kind, subject, nil)
+				require.NoError(t, err)
+				require.NoError(t, ledger.Put(ctx, to, record))
+			}
+			if test.hasKit {
+				put(kit.Drill, "ok")
+			}
+			for _, kind := range test.aboutHost {
+				put(kind, own)
+			}
+			if _, err := c.trustedSigner(ctx, to, "cluster"); !errors.Is(err, test.want) {
+				t.Errorf("got %v, want %v", err, test.want)
+			}
+		})
 	}
-
-	own, err := snapshot.VerifierOf(signer)
-	require.NoError(t, err)
-	c.trusted = append(c.trusted, own)
-	_, err = c.trustedSigner(t.Context(), "cluster")
-	require.NoError(t, err)
 }
