@@ -117,26 +117,6 @@ func (c *Catalog) copyVolumes(ctx context.Context, refs []string, copied []Copie
 	return failed
 }
 
-var errUntrustedHost = errors.New("the node already has backups in the target, so the copies must be signed again, and the recovery kit " +
-	"does not trust this host: run the command with --kit on a manager that `swarmdr kit check` lists as trusted")
-
-// trustedSigner returns the key for a record that a plain copy must change. A recovery from the target uses the record
-// only if the kit's records in that store trust the key.
-func (c *Catalog) trustedSigner(ctx context.Context, to snapshot.Store, cluster string) (string, error) {
-	anchor := c.host.Config.Kit.Anchor // it is newer than the anchor of a kit that has been replaced
-	if k := c.host.Kit(); k != nil {
-		anchor = cmp.Or(anchor, k.Verifier())
-	}
-	ledger, err := kit.Read(ctx, to, cluster, anchor)
-	if err != nil {
-		return "", err
-	}
-	if hasKit := len(ledger.Records) > 0; hasKit && !slices.ContainsFunc(ledger.Trusted(), c.host.IsOwnSigner) {
-		return "", errUntrustedHost
-	}
-	return c.host.Signer()
-}
-
 func clustersOf(copied []Copied) (clusters []string) {
 	for _, one := range copied {
 		if one.Error == "" && !slices.Contains(clusters, one.Name.Cluster()) {

@@ -14,7 +14,6 @@ import (
 	"github.com/swarmdr/swarmdr/internal/dev/test/swarmgen"
 	"github.com/swarmdr/swarmdr/internal/host"
 	"github.com/swarmdr/swarmdr/internal/store/file"
-	"github.com/swarmdr/swarmdr/internal/store/kit"
 	"github.com/swarmdr/swarmdr/pkg/delta"
 	"github.com/swarmdr/swarmdr/pkg/snapshot"
 )
@@ -75,50 +74,6 @@ func TestCopyDuringPrune(t *testing.T) {
 			require.NoError(t, snapshot.Check(ctx, to, base))
 			if spans, err := delta.Spans(ctx, to, delta.LogOf(base)); err != nil || len(spans) != 1 || spans[0].Last != swarm.Index() {
 				t.Errorf("the copy has the log %+v: %v", spans, err)
-			}
-		})
-	}
-}
-
-func TestCopySignsOnlyWithATrustedKey(t *testing.T) {
-	endorsed, revoked := []kit.Kind{kit.Endorsement}, []kit.Kind{kit.Endorsement, kit.Revocation}
-	for name, test := range map[string]struct {
-		hasKit, knowsAnchor bool
-		aboutHost           []kit.Kind
-		want                error
-	}{
-		"a swarm without a kit":                 {},
-		"a manager that only the target trusts": {true, true, endorsed, nil},
-		"a revoked manager":                     {true, true, revoked, errUntrustedHost},
-		"a worker":                              {true, true, nil, errUntrustedHost},
-		"a host that has not seen the kit":      {true, false, nil, errUntrustedHost},
-	} {
-		t.Run(name, func(t *testing.T) {
-			ctx, to := t.Context(), file.New(t.TempDir())
-			anchor, verifier, err := snapshot.GenerateSigner("kit")
-			require.NoError(t, err)
-			cfg := config.Config{StateDir: t.TempDir()}
-			if test.knowsAnchor {
-				cfg.Kit.Anchor = verifier
-			}
-			c := &Catalog{host: host.New(cfg, host.Options{})}
-			own, err := c.host.OwnSigner()
-			require.NoError(t, err)
-			ledger, err := kit.Read(ctx, to, "cluster", verifier)
-			require.NoError(t, err)
-			put := func(kind kit.Kind, subject string) {
-				record, err := kit.Author{Cluster: "cluster", Key: anchor}.Sign(kind, subject, nil)
-				require.NoError(t, err)
-				require.NoError(t, ledger.Put(ctx, to, record))
-			}
-			if test.hasKit {
-				put(kit.Drill, "ok")
-			}
-			for _, kind := range test.aboutHost {
-				put(kind, own)
-			}
-			if _, err := c.trustedSigner(ctx, to, "cluster"); !errors.Is(err, test.want) {
-				t.Errorf("got %v, want %v", err, test.want)
 			}
 		})
 	}
