@@ -63,17 +63,22 @@ func TestCopySignsOnlyWithATrustedKey(t *testing.T) {
 		"no kit and no list of signers": {func(*signingHost, *kit.Kit, *kit.Kit) {}, nil},
 		"no kit, and a list without the host": {func(s *signingHost, other, _ *kit.Kit) {
 			s.Config.TrustedSigners = []string{other.Verifier()}
-		}, errUntrustedHost},
+		}, errUnlistedHost},
+		"no kit, and a list with the host": {func(s *signingHost, other, _ *kit.Kit) {
+			own, err := s.OwnSigner()
+			require.NoError(s, err)
+			s.Config.TrustedSigners = []string{other.Verifier(), own}
+		}, nil},
 		"endorsed in the target": {func(s *signingHost, k, _ *kit.Kit) {
 			s.put(k, kit.Endorsement)
 			s.Config.Kit.Anchor = k.Verifier()
 		}, nil},
-		"endorsed by an unknown anchor": {func(s *signingHost, k, _ *kit.Kit) { s.put(k, kit.Endorsement) }, errUntrustedHost},
+		"endorsed by an unknown anchor": {func(s *signingHost, k, _ *kit.Kit) { s.put(k, kit.Endorsement) }, errUnendorsedHost},
 		"endorsed with a key that is deleted": {func(s *signingHost, k, _ *kit.Kit) {
 			s.put(k, kit.Endorsement)
 			s.know(k, k)
 			require.NoError(s, os.Remove(filepath.Join(s.Config.StateDir, "signing.key")))
-		}, errUntrustedHost},
+		}, errUnendorsedHost},
 		"configured for the kit of another swarm": {func(s *signingHost, k, other *kit.Kit) {
 			s.put(k, kit.Endorsement)
 			s.know(other, k)
@@ -87,7 +92,7 @@ func TestCopySignsOnlyWithATrustedKey(t *testing.T) {
 			s.put(older, kit.Endorsement)
 			s.put(newer, kit.Revocation)
 			s.know(older, newer)
-		}, errUntrustedHost},
+		}, errUnendorsedHost},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &signingHost{T: t, target: file.New(t.TempDir()), author: kit.Author{Cluster: "cluster", After: time.Now()}}
